@@ -6,6 +6,7 @@ import Synchronization
 final class ImageServer: Sendable {
     private let image: any ImageBytes
     private let offersBlockStatus: Bool
+    private let onDisconnect: @Sendable (_ isOrderly: Bool) async -> Void
     private let state = Mutex(State())
 
     private struct State {
@@ -16,7 +17,8 @@ final class ImageServer: Sendable {
         var position: UInt64 = 0
     }
 
-    init(_ image: any ImageBytes, offersBlockStatus: Bool = true) {
+    init(_ image: any ImageBytes, offersBlockStatus: Bool = true, onDisconnect: @escaping @Sendable (Bool) async -> Void = { _ in }) {
+        self.onDisconnect = onDisconnect
         self.image = image
         self.offersBlockStatus = offersBlockStatus
     }
@@ -33,10 +35,9 @@ final class ImageServer: Sendable {
         guard await stream.send(NBDHandshake.greeting), await agree(&input)?.hasStructuredReplies == true else { return }
         await withDiscardingTaskGroup { group in
             while let head = await input.take(NBDRequest.byteCount), let request = head.withUnsafeBytes(NBDRequest.init) {
-                guard request.command != .disconnect, request.length <= NBDHandshake.largestRequest || request.command != .write else {
-                    return
-                }
-                guard let data = request.command == .write ? await input.take(Int(request.length)) : [] else { return }
+                guard request.command != .disconnect else { return await onDisconnect(true) }
+                guard request.length <= NBDHandshake.largestRequest || request.command != .write else { break }
+                guard let data = request.command == .write ? await input.take(Int(request.length)) : [] else { break }
                 state.withLock { state in
                     state.requestCount += 1
                     if request.command == .read { state.position = max(state.position, request.offset + UInt64(request.length)) }
@@ -44,6 +45,7 @@ final class ImageServer: Sendable {
                 // At most sixteen: that many a client of QEMU's has under way.
                 group.addTask { [self] in _ = await stream.send(await answer(request, data)) }
             }
+            await onDisconnect(false)
         }
     }
 

@@ -16,9 +16,14 @@ public enum ImageSocket {
         _ image: any ImageBytes, at path: String, for user: uid_t, offersBlockStatus: Bool = true,
         _ body: @escaping @Sendable () async throws -> Result
     ) async throws -> Result {
+        try await serve(ImageServer(image, offersBlockStatus: offersBlockStatus), at: path, for: user, body)
+    }
+
+    static func serve<Result: Sendable>(
+        _ server: ImageServer, at path: String, for user: uid_t, _ body: @escaping @Sendable () async throws -> Result
+    ) async throws -> Result {
         let listener = try listen(at: path, for: user)
         defer { unlink(path) }
-        let server = ImageServer(image, offersBlockStatus: offersBlockStatus)
         do {
             return try await withThrowingTaskGroup(of: Result?.self) { group in
                 group.addTask { try await body() }

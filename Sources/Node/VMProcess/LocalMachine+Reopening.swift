@@ -15,6 +15,16 @@ extension LocalMachine {
         }
     }
 
+    /// Also reopens the UEFI variables, if they are among `disks` and `attachments`.
+    package func reopen(
+        _ disks: Set<String>, of machine: VirtualMachine, _ attachments: [String: DiskAttachment], logger: Logger
+    ) async throws {
+        try await reopen(disks, of: machine, attachments)
+        let name = VirtualMachine.firmwareVariablesName
+        guard disks.contains(name), machine.definition.firmware == .uefi, let variables = attachments[name] else { return }
+        try await reopenFirmwareVariables(variables, logger: logger)
+    }
+
     package func reopenDrives(of definition: VMDefinition, _ attachments: [String: DiskAttachment]) async throws {
         let nodes = try await monitor.execute(.queryNamedBlockNodes)
         for (index, drive) in (definition.cdroms ?? []).enumerated() {

@@ -12,6 +12,10 @@ public enum DiskAttachment: Hashable, Sendable {
     case device(path: String)
     /// The host has the shared disk as a block device that the machine user may open.
     case hostDevice(path: String, extent: Extent)
+    /// Reads from the first attachment, and writes to both. A write or flush fails unless both complete it.
+    indirect case mirror(DiskAttachment, copy: DiskAttachment)
+    /// For the copy of a mirror: writes and flushes always succeed, and do not wait for a lost connection.
+    indirect case ignoringErrors(DiskAttachment, byteCount: UInt64)
 }
 
 /// A logical unit reached through libiscsi inside QEMU.
@@ -157,7 +161,34 @@ extension DiskAttachment {
             let whole: OptionValue = ["driver": "raw", "node-name": .text(node), "file": .text(lower)]
             return [Self.device(lower, path), byteCount.map { whole.adding("size", .number($0)) } ?? whole]
         case .hostDevice(let path, let extent): return [Self.device(lower, path), Self.slice(node, of: lower, extent, byteCount)]
+        case .mirror(let source, let copy):
+            // After a read error, `quorum` would read from the copy, which may be incomplete.
+            let writeOnly: OptionValue = [
+                "driver": "blkdebug", "inject-error": .list([["event": "none", "iotype": "read", "immediately": true]]),
+                "image": copy.inlineNode(),
+            ]
+            return Self.quorum(node, of: [source.inlineNode(), writeOnly], threshold: 2, byteCount)
+        case .ignoringErrors(let target, let size):
+            let sink: OptionValue = ["driver": "null-co", "size": .number(size)]
+            return Self.quorum(node, of: [target.inlineNode(waitsForReconnect: false), sink], threshold: 1, byteCount)
         }
+    }
+
+    /// - Parameter threshold: How many children must complete a write.
+    private static func quorum(_ node: String, of children: [OptionValue], threshold: UInt64, _ byteCount: UInt64?) -> [OptionValue] {
+        let lower = node + "-lun"
+        let quorum: OptionValue = [
+            "driver": "quorum", "node-name": .text(lower), "vote-threshold": .number(threshold), "read-pattern": "fifo",
+            "children": .list(children),
+        ]
+        let whole: OptionValue = ["driver": "raw", "node-name": .text(node), "file": .text(lower)]
+        return [quorum, byteCount.map { whole.adding("size", .number($0)) } ?? whole]
+    }
+
+    /// The attachment as an unnamed child node, which QEMU closes together with its parent.
+    private func inlineNode(waitsForReconnect: Bool = true) -> OptionValue {
+        let nodes = blockNodes("", nil, nil).map { $0.without("node-name") }
+        return nodes[1].without("file").adding("file", waitsForReconnect ? nodes[0] : nodes[0].without("reconnect-delay"))
     }
 
     /// QEMU locks whole files, and other machines have other extents of a shared disk; the ownership record guards the extent.

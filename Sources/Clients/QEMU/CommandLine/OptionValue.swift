@@ -9,6 +9,7 @@ enum OptionValue: Hashable, Sendable, ExpressibleByStringLiteral, ExpressibleByB
     case number(UInt64)
     case flag(Bool)
     case group([Member])
+    case list([OptionValue])
 
     struct Member: Hashable, Sendable {
         var name: String
@@ -47,6 +48,7 @@ enum OptionValue: Hashable, Sendable, ExpressibleByStringLiteral, ExpressibleByB
         case .text(let text): Self.quoted(text)
         case .number(let number): String(number)
         case .flag(let flag): flag ? "true" : "false"
+        case .list(let values): "[" + values.map(\.json).joined(separator: ",") + "]"
         case .group(let members):
             "{" + members.map { Self.quoted($0.name) + ":" + $0.value.json }.joined(separator: ",") + "}"
         }

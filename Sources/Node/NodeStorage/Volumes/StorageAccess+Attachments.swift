@@ -16,17 +16,13 @@ extension StorageAccess {
     /// - Parameters:
     ///   - user: Whom that QEMU runs as.
     ///   - images: Those that the cluster keeps.
-    ///   - areCopied: Disks that are being moved are copied to their new volume while they are open.
     package func attachments(
-        of machine: VirtualMachine, for user: MachineUser, images: [ImageName: LibraryImage], areCopied: Bool = false
+        of machine: VirtualMachine, for user: MachineUser, images: [ImageName: LibraryImage]
     ) async throws -> (disks: [String: DiskAttachment], firmwareVariables: DiskAttachment?) {
-        var exports = try exports(of: machine, images: images)
-        if areCopied { for (disk, move) in machine.moves ?? [:] where !move.isDone { exports[disk]?.copy = move.extents } }
-        // Variables that the firmware does not use are copied like a detached disk.
-        if machine.definition.firmware != .uefi { exports[VirtualMachine.firmwareVariablesName]?.copy = nil }
+        let exports = try exports(of: machine, images: images)
         var attachments: [String: DiskAttachment] = [:]
         if dataPath != nil {
-            attachments = try await open(exports, of: machine.definition.id, for: user)
+            attachments = try await open(exports, of: machine.definition.id, for: user).current
         } else {
             // Nothing grows there.
             for (name, export) in exports { attachments[name] = try await attachment(of: export.extents[0]) }
@@ -35,21 +31,74 @@ extension StorageAccess {
         return (attachments, variables)
     }
 
-    /// Replaces the exports of a VM on all paths.
-    private func open(_ exports: [String: DataPathExport], of machine: UUID, for user: MachineUser) async throws -> [String: DiskAttachment]
-    {
+    /// The attachments of a VM during a disk move, including the UEFI variables.
+    package struct MoveAttachments: Sendable {
+        /// The locations in the configuration.
+        package var current: [String: DiskAttachment] = [:]
+        /// For the disks that change their data path: the destination before the commit, and the source after it.
+        package var other: [String: DiskAttachment] = [:]
+    }
+
+    /// The disks whose move is between two data paths.
+    package nonisolated func disksChangingPath(of machine: VirtualMachine) -> Set<String> {
+        let moves = (machine.moves ?? [:]).filter { disk, move in
+            Set((machine.extents(of: disk) + move.extents).map { pathID(of: $0.disk) }).count > 1
+        }
+        return Set(moves.keys)
+    }
+
+    /// Gives QEMU access to the disks of a VM, and to both locations of those that change their data path.
+    ///
+    /// - Parameter areCopied: Whether each data path copies the disks that move within it.
+    package func moveAttachments(
+        of machine: VirtualMachine, for user: MachineUser, images: [ImageName: LibraryImage], areCopied: Bool
+    ) async throws -> MoveAttachments {
         await backends?.addMissing()
-        let extents = exports.values.flatMap { $0.extents + ($0.copy ?? []) }
+        var exports = try exports(of: machine, images: images)
+        var others: [String: DataPathExport] = [:]
+        let changing = disksChangingPath(of: machine)
+        // Variables that the firmware does not use are copied like a detached disk.
+        for (disk, move) in machine.moves ?? [:] where disk != VirtualMachine.firmwareVariablesName || machine.definition.firmware == .uefi
+        {
+            if changing.contains(disk) {
+                others[disk] = exports[disk].flatMap { DataPathExport(move.extents, byteCount: $0.byteCount) }
+            } else if areCopied, !move.isDone {
+                exports[disk]?.copy = move.extents
+            }
+        }
+        return try await open(exports, and: others, of: machine.definition.id, for: user)
+    }
+
+    /// Ends QEMU's access to disks and images on the data paths that they have left. QEMU must have closed them.
+    package func revokeOtherLocations(of machine: VirtualMachine, for user: MachineUser, images: [ImageName: LibraryImage]) async throws {
+        let exports = try exports(of: machine, images: images)
+        _ = try await open(exports, of: machine.definition.id, for: user)
+        for (name, export) in exports where pathID(of: export.disk) != .san {
+            try await (dataPath as? KernelDiskPath)?.removeDevice(of: name, machine: machine.definition.id)
+        }
+    }
+
+    /// Replaces the exports of a VM on all paths.
+    ///
+    /// - Parameter others: Each is on another path than the export of the same name.
+    private func open(
+        _ exports: [String: DataPathExport], and others: [String: DataPathExport] = [:], of machine: UUID, for user: MachineUser
+    ) async throws -> MoveAttachments {
+        await backends?.addMissing()
+        let extents = exports.values.flatMap { $0.extents + ($0.copy ?? []) } + others.values.flatMap(\.extents)
         for disk in Set(extents.map(\.disk)) where usesKernelDisks || backend(of: disk) != nil {
             try await rescanIfNeeded(disk, for: extents)
         }
-        var attachments: [String: DiskAttachment] = [:]
+        var attachments = MoveAttachments()
         for (id, path) in paths {
             let own = exports.filter { pathID(of: $0.value.disk) == id }
-            if own.isEmpty {
+            let all = own.merging(others.filter { pathID(of: $0.value.disk) == id }) { first, _ in first }
+            if all.isEmpty {
                 try path.close(machine)
             } else {
-                attachments.merge(try await path.open(own, of: machine, for: user.userID)) { $1 }
+                for (name, attachment) in try await path.open(all, of: machine, for: user.userID) {
+                    if own[name] != nil { attachments.current[name] = attachment } else { attachments.other[name] = attachment }
+                }
             }
         }
         return attachments

@@ -14,8 +14,8 @@ import VMProcess
 
 /// Moves the disks of a running or stopped VM to another volume.
 ///
-/// The data path copies the disks and mirrors the guest's writes. When both copies are equal, one log entry switches each disk to its new
-/// location. A node that starts the VM finds complete disks before and after that entry.
+/// The data path copies the disks and mirrors the guest's writes. Between two data paths, ``DiskMirror`` does. When both copies are equal,
+/// one log entry switches each disk to its new location. A node that starts the VM finds complete disks before and after that entry.
 enum DiskMove {
     static func moveDisks(_ vm: isolated some VMHandle, _ request: MoveDisksRequest) async throws(APIError) {
         try await withDiskMove(vm) { progress in
@@ -53,9 +53,10 @@ enum DiskMove {
         try await vm.withOperationLock(for: .moveDisks) { () async throws(APIError) in
             guard let local = vm.local else { return }
             do {
-                let attachments = try await vm.storage.attachments(
-                    of: vm.stored.machine, for: local.process.user, images: vm.registry.state?.images ?? [:])
+                let images = await vm.registry.state?.images ?? [:]
+                let attachments = try await vm.storage.attachments(of: vm.stored.machine, for: local.process.user, images: images)
                 try await local.reopenDrives(of: vm.stored.machine.definition, attachments.disks)
+                try await vm.storage.revokeOtherLocations(of: vm.stored.machine, for: local.process.user, images: images)
             } catch { throw vm.translate(error, while: "Reopening the CD-ROM drives of \(vm.name)") }
         }
     }
@@ -106,10 +107,16 @@ enum DiskMove {
                 }
                 vm.copies.detachedDisks = detached
                 // Before yielding, so that no cleanup can run while QEMU switches to the mirror.
-                try await toItsEnd { try await open(vm, attached, of: machine, local, areCopied: true) }
+                let mirrors = try await toItsEnd { try await beginMirrors(vm, attached, of: machine, local) }
+                defer { for mirror in mirrors { mirror.close() } }
+                let withinPath = attached.subtracting(vm.storage.disksChangingPath(of: machine))
                 let isCopied: Void? = try await vm.yielding { () async throws in
                     await vm.tools.departures.pausePoint.wait(at: "disks-copying")
-                    try await vm.storage.awaitCopies(of: attached, machine) { progress.advance(to: $0) }
+                    for mirror in mirrors {
+                        try await mirror.run { progress.advance(to: $0) }
+                        progress.endStep(of: mirror.byteCount)
+                    }
+                    try await vm.storage.awaitCopies(of: withinPath, machine) { progress.advance(to: $0) }
                     try await withTaskCancellationHandler {
                         try await detached.value
                     } onCancel: {
@@ -121,6 +128,10 @@ enum DiskMove {
                     detached.cancel()
                     throw CancellationError()
                 }
+                for mirror in mirrors { try await mirror.finish() }
+                await vm.tools.departures.pausePoint.wait(at: "disks-mirrored")
+                // A mirror of the data path may have failed in the meantime.
+                try await vm.storage.awaitCopies(of: withinPath, machine) { _ in }
             } else {
                 try await copyStopped(vm, disks, of: machine, compacting: Set(sizes.keys), progress)
             }
@@ -130,6 +141,7 @@ enum DiskMove {
             if !isOvertaken { await clearAwayMoves(vm) }
             throw error
         }
+        await vm.tools.departures.pausePoint.wait(at: "disks-committed")
         let saved = sizes.reduce(0) { $0 + before.room(of: $1.key) - $1.value } >> 20
         vm.recordEvent(
             vm.name,
@@ -201,14 +213,14 @@ enum DiskMove {
             vm.copies.detachedDisks = nil
         }
         if let local = vm.local {
-            try await open(vm, disks, of: vm.stored.machine, local, areCopied: false)
+            try await endMirrors(vm, disks, local)
         } else if let process = vm.unreachableProcess {
             throw vm.error(.refused, vm.silence(of: process))
         } else {
             try await vm.storage.endCopies(of: id)
         }
         // Another machine may have that room next.
-        try await vm.storage.awaitEndOfCopies(of: disks, id)
+        try await vm.storage.awaitEndOfCopies(of: disks.subtracting(vm.storage.disksChangingPath(of: vm.stored.machine)), vm.stored.machine)
         guard let tidy = try await vm.allocator.change(.tidy(machine: vm.name)).machine else { return }
         try vm.update { $0.machine = tidy }
         vm.local?.noteFollowed(tidy)
@@ -222,18 +234,46 @@ enum DiskMove {
         }
     }
 
-    /// Has a machine that runs use its disks as the configuration says they lie.
-    private static func open(
-        _ vm: isolated some VMHandle, _ disks: Set<String>, of machine: VirtualMachine, _ local: LocalMachine, areCopied: Bool
-    ) async throws {
+    /// Starts the mirrors of a running VM.
+    ///
+    /// - Returns: The mirrors between data paths, which the caller must close. The data path runs the others.
+    private static func beginMirrors(
+        _ vm: isolated some VMHandle, _ disks: Set<String>, of machine: VirtualMachine, _ local: LocalMachine
+    ) async throws -> [DiskMirror] {
         let images = await vm.registry.state?.images ?? [:]
-        let attachments = try await vm.storage.attachments(of: machine, for: local.process.user, images: images, areCopied: areCopied)
-        try await local.reopen(disks, of: machine, attachments.disks)
-        if disks.contains(VirtualMachine.firmwareVariablesName), machine.definition.firmware == .uefi,
-            let variables = attachments.firmwareVariables
-        {
-            try await local.reopenFirmwareVariables(variables, logger: vm.logger)
+        let attachments = try await vm.storage.moveAttachments(of: machine, for: local.process.user, images: images, areCopied: true)
+        try await local.reopen(disks.subtracting(attachments.other.keys), of: machine, attachments.current, logger: vm.logger)
+        var mirrors: [DiskMirror] = []
+        do {
+            for (disk, other) in attachments.other where disks.contains(disk) {
+                guard let current = attachments.current[disk], let move = machine.moves?[disk] else {
+                    throw CommandLineError.noAttachment(machine.name, disk: disk)
+                }
+                let size = machine.exportedByteCount(of: disk)
+                let source = DiskMirror.Location(try await vm.storage.bytes(of: machine.extents(of: disk), byteCount: size), current)
+                let destination = DiskMirror.Location(try await vm.storage.bytes(of: move.extents, byteCount: size), other)
+                mirrors.append(try await DiskMirror(of: disk, in: local, from: source, to: destination, logger: vm.logger))
+            }
+        } catch {
+            for mirror in mirrors { mirror.close() }
+            throw error
         }
+        return mirrors
+    }
+
+    /// Switches a running VM to the locations in the log, and revokes its access to the others.
+    private static func endMirrors(_ vm: isolated some VMHandle, _ disks: Set<String>, _ local: LocalMachine) async throws {
+        if vm.stored.machine.moves?.values.allSatisfy(\.isDone) == false, let node = vm.registry.nodeID {
+            // A commit that timed out or lost its service can still be applied, but not after a later entry of this node.
+            try await vm.settle(.recordReconciliation(node: node, findings: []), requestedBy: nil) { _ in false }
+            try await vm.refreshStored()
+        }
+        let (machine, user) = (vm.stored.machine, local.process.user)
+        let images = await vm.registry.state?.images ?? [:]
+        // QEMU flushes both locations before it switches, and may have to reconnect for that.
+        let attachments = try await vm.storage.moveAttachments(of: machine, for: user, images: images, areCopied: false)
+        try await local.reopen(disks, of: machine, attachments.current, logger: vm.logger)
+        if !attachments.other.isEmpty { try await vm.storage.revokeOtherLocations(of: machine, for: user, images: images) }
     }
 }
 
@@ -242,20 +282,19 @@ extension StorageAccess {
     ///
     /// - Parameter progress: Bytes of all of them.
     fileprivate func awaitCopies(of disks: Set<String>, _ machine: VirtualMachine, progress: (UInt64) -> Void) async throws {
-        let names = disks.map { DataPathFolder.exportName(machine.definition.id, disk: $0) }
         let whole = disks.reduce(0) { $0 + (machine.exportedByteCount(of: $1) ?? 0) }
         // The data path may be starting anew; QEMU finds it again within a second.
         var end = ContinuousClock.now + .seconds(60)
         while true {
-            let copies = try await copies(of: names)
+            let copies = try await copies(of: disks, machine)
             if let problem = copies.lazy.compactMap(\.problem).first {
                 throw APIError(.failed, "Failed to copy the disks: \(problem).", node: name)
             }
             let done = copies.reduce(0) { $0 + $1.byteCount }
             progress(done)
             // Each says the last byte only when the rest is durable.
-            if copies.count == names.count, done == whole { return }
-            if copies.count == names.count {
+            if copies.count == disks.count, done == whole { return }
+            if copies.count == disks.count {
                 end = .now + .seconds(60)
             } else if ContinuousClock.now > end {
                 throw APIError(.failed, "The data path on \(name) did not start copying the disks. Check the apus-diskd log.", node: name)
@@ -265,10 +304,9 @@ extension StorageAccess {
     }
 
     /// Waits until nothing that was copied can be written any more.
-    fileprivate func awaitEndOfCopies(of disks: Set<String>, _ machine: UUID) async throws {
-        let names = disks.map { DataPathFolder.exportName(machine, disk: $0) }
+    fileprivate func awaitEndOfCopies(of disks: Set<String>, _ machine: VirtualMachine) async throws {
         let end = ContinuousClock.now + .seconds(30)
-        while try await !copies(of: names).isEmpty {
+        while try await !copies(of: disks, machine).isEmpty {
             guard ContinuousClock.now < end else {
                 throw APIError(.timeout, "Timed out waiting for the data path on \(name) to stop copying.", node: name)
             }
@@ -277,9 +315,15 @@ extension StorageAccess {
     }
 
     /// What the data path says of those that it copies.
-    private func copies(of names: [String]) async throws -> [DataPathStatus.Export.Copy] {
-        guard let link = try await servedLink() else { throw APIError(.failed, "\(name) has no data path.", node: name) }
-        return (link.session.status.exports ?? []).filter { names.contains($0.name) }.compactMap(\.copy)
+    private func copies(of disks: Set<String>, _ machine: VirtualMachine) async throws -> [DataPathStatus.Export.Copy] {
+        var copies: [DataPathStatus.Export.Copy] = []
+        for (disk, move) in machine.moves ?? [:] where disks.contains(disk) {
+            guard let volume = move.extents.first?.disk else { continue }
+            guard let link = try await servedLink(of: volume) else { throw APIError(.failed, "\(name) has no data path.", node: name) }
+            let export = DataPathFolder.exportName(machine.definition.id, disk: disk)
+            copies += (link.session.status.exports ?? []).filter { $0.name == export }.compactMap(\.copy)
+        }
+        return copies
     }
 }
 
