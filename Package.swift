@@ -418,7 +418,7 @@ let package = Package(
         program("Tests/CorosyncProbe", ["Corosync"]),
         tests("CorosyncTests", ["ClusterModel", "Corosync", "CorosyncProbe", subprocess]),
         program("Tests/CephProbe", ["Ceph", "ClusterModel", "EmulatedDisks", "ReservationRules", "SCSI"]),
-        tests("CephTests", ["CCeph", "Ceph", "CephProbe", "ClusterModel", "ReservationRules"]),
+        tests("CephTests", ["CCeph", "Ceph", "ClusterModel", "ReservationRules"]),
         tests("KernelDisksTests", ["ClusterModel", "KernelDisks", "SCSI", "SharedDisks"]),
         tests("QEMUTests", ["ClusterAPI", "ClusterModel", "QEMU", "QMP", "UnixSockets", "VMProcess", subprocess]),
         tests("SwitchoverFramesTests", ["SwitchoverFrames", subprocess]),
@@ -433,7 +433,7 @@ let package = Package(
                 "ClusterAPI", nioCore, nioFoundation, nioHTTP1, subprocess, .product(name: "AsyncHTTPClient", package: "async-http-client"),
             ],
             path: "Tests/BrowserTesting", exclude: ["page.js"], swiftSettings: strict),
-        tests("LabTests", ["ClusterModel", "Lab", "LabTesting", subprocess]),
+        tests("LabTests", ["CephProbe", "ClusterModel", "Lab", "LabTesting", subprocess]),
         tests(
             "ValidationLabTests",
             ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient", "NodeValidation", "SCSI", "Validation", subprocess]),

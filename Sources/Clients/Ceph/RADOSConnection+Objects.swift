@@ -1,4 +1,5 @@
 import CCeph
+import ClusterModel
 import Foundation
 
 extension RADOSConnection {
