@@ -74,6 +74,8 @@ def wait_for_manager():
         states = json.loads(command("status"))["pgmap"].get("pgs_by_state", [])
         return [state["state_name"] for state in states] == ["active+clean"]
 
+    # The manager of Debian 13 cannot load its Python modules. The lab needs none of them.
+    command("health mute", code="MGR_MODULE_DEPENDENCY", sticky=True)
     wait_until("the manager reports clean placement groups", is_reporting)
 
 

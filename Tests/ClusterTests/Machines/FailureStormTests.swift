@@ -104,7 +104,7 @@ struct FaultPlan: Sendable {
     var strikes: [Strike] = []
 
     init(_ generator: inout SeededGenerator, for lab: LabDescription) {
-        let faults = Fault.allCases.filter { $0.storage == nil || $0.storage == lab.storage }
+        let faults = Fault.allCases.filter { $0.requiredStorage == nil || $0.requiredStorage == lab.storage }
         for _ in 0..<Int.random(in: 3...6, using: &generator) {
             guard let fault = faults.randomElement(using: &generator),
                 let node = lab.nodes.randomElement(using: &generator)
@@ -115,7 +115,7 @@ struct FaultPlan: Sendable {
             // One plug is pulled once at a time.
             if fault.pullsPlug, strikes.contains(where: { $0.fault.pullsPlug && $0.overlaps(strike) }) { continue }
             // A Ceph fault affects all nodes, so the end of one would also end a second of the same kind.
-            if fault.storage == .ceph, strikes.contains(where: { $0.fault == fault }) { continue }
+            if fault.requiredStorage == .ceph, strikes.contains(where: { $0.fault == fault }) { continue }
             strikes.append(strike)
         }
         strikes.sort { $0.begin < $1.begin }
@@ -129,7 +129,7 @@ enum Fault: CaseIterable, Sendable {
     case osdCrash, monitorCrash, cephStall, monitorStall, heldMaps, slowCeph, cephCut
 
     /// The storage that the fault applies to; nil for all.
-    var storage: LabStorage? {
+    var requiredStorage: LabStorage? {
         switch self {
         case .target, .slowWrites, .lateAnswers, .lostAnswers, .doubledAnswers, .stall, .drop, .reset: .iscsi
         case .osdCrash, .monitorCrash, .cephStall, .monitorStall, .heldMaps, .slowCeph, .cephCut: .ceph

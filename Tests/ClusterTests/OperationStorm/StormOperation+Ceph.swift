@@ -12,11 +12,14 @@ extension StormOperation {
         Self("add-volume", when: \.canAddVolume) { call in
             let (storm, label, ceph) = (call.storm, "extra\(call.id)", try call.storm.lab.ceph())
             let connection = ceph.connectionArguments.joined(separator: " ")
-            let command = "disk add ceph \(ceph.image(label).name) --size 2G --label \(label) \(connection)"
+            let command = "disk add ceph \(ceph.image(label).name) --label \(label) \(connection)"
             // The second site has no mapping for the new volume.
-            if try await call.apus(command), !call.vm.isReplicated { try await call.apus("vm move-disks \(call.vm) \(label)") }
+            if try await call.apus(command + " --size 2G"), !call.vm.isReplicated {
+                try await call.apus("vm move-disks \(call.vm) \(label)")
+            }
             call.afterRound {
-                if !call.succeeded { try await storm.require(command) }
+                // After a crash, the image can exist without being listed. The command then asks you to omit the size.
+                if !call.succeeded, try await !storm.attempt(command + " --size 2G", on: call.node) { try await storm.require(command) }
                 try await storm.requireVolume(label, byteCount: 2 << 30)
                 storm.extraVolume = label
             }
@@ -56,7 +59,7 @@ extension StormCall {
 
 extension OperationStorm {
     func volume(_ label: String) async throws -> SharedDiskStatus? {
-        try await sites.hq.client().disks().first { $0.content.volume == label }
+        try await sites.hq.client().disks().first { if case .clusterSharedVolume(_, label) = $0.content { true } else { false } }
     }
 
     /// Waits until the cluster lists a volume with this size, or no such volume if the size is nil.
