@@ -17,7 +17,7 @@ struct ProbeSession {
     let backend: RBDBackend
     let key = ReservationKey(rawValue: .random(in: 1 ... .max))
 
-    func run(_ operation: EmulatedDisks.BlockOperation) async -> BlockResult {
+    func run(_ operation: BackendOperation) async -> BlockResult {
         await withCheckedContinuation { continuation in backend.submit(operation) { continuation.resume(returning: $0) } }
     }
 

@@ -42,7 +42,7 @@ public final class RBDBackend: BlockBackend {
 
     public func close() { client.withLock { $0 = .failure(CephError(EBADF, "The RBD image \(image.name) is closed.")) } }
 
-    public func submit(_ operation: EmulatedDisks.BlockOperation, completion: @escaping @Sendable (BlockResult) -> Void) {
+    public func submit(_ operation: BackendOperation, completion: @escaping @Sendable (BlockResult) -> Void) {
         switch operation {
         case .read, .write, .zero:
             if let client = try? currentClient(), start(operation, on: client, completion) { return }
@@ -75,7 +75,7 @@ public final class RBDBackend: BlockBackend {
     // MARK: I/O
 
     /// - Returns: false if the client must join the table before it writes.
-    private func start(_ operation: EmulatedDisks.BlockOperation, on client: RBDClient, _ completion: @escaping Completion) -> Bool {
+    private func start(_ operation: BackendOperation, on client: RBDClient, _ completion: @escaping Completion) -> Bool {
         let finish: @Sendable (Int) -> Void = { status in
             if status >= 0 { completion(.success) } else { self.fail(operation, on: client, code: Int32(-status), completion) }
         }
@@ -94,7 +94,7 @@ public final class RBDBackend: BlockBackend {
         }
     }
 
-    private func fail(_ operation: EmulatedDisks.BlockOperation, on client: RBDClient, code: Int32, _ completion: @escaping Completion) {
+    private func fail(_ operation: BackendOperation, on client: RBDClient, code: Int32, _ completion: @escaping Completion) {
         guard code == CephError.blocklisted else { return completion(BlockResult(CephError(code, action: "access \(image.name)"))) }
         // A write is never repeated: the session could register again, and the write would then overwrite newer data.
         control.async {

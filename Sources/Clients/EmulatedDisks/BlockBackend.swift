@@ -14,7 +14,7 @@ public protocol BlockBackend: AnyObject, Sendable {
     ///
     /// - Parameter completion: Called exactly once, on any thread, possibly before this method returns. After the call, the operation must
     ///   not access its memory or change the disk. The backend must not hold a lock during the call, because it can submit more operations.
-    func submit(_ operation: BlockOperation, completion: @escaping @Sendable (BlockResult) -> Void)
+    func submit(_ operation: BackendOperation, completion: @escaping @Sendable (BlockResult) -> Void)
 
     /// Releases the client. The emulation calls it once, on a separate thread, after all operations have completed.
     func close()
@@ -52,7 +52,7 @@ public struct BlockProperties: Sendable {
 /// A request to a backend. Ranges are in bytes, not empty, aligned to blocks and within the disk.
 ///
 /// It is `Sendable` because the caller keeps the memory valid, and does not modify it, until the operation completes.
-public enum BlockOperation: @unchecked Sendable {
+public enum BackendOperation: @unchecked Sendable {
     case read(offset: UInt64, into: UnsafeMutableRawBufferPointer)
     /// `isDurable` requests forced unit access (FUA).
     case write(offset: UInt64, from: UnsafeRawBufferPointer, isDurable: Bool)
@@ -72,7 +72,7 @@ public enum BlockOperation: @unchecked Sendable {
     case barrier
 }
 
-/// The outcome of a ``BlockOperation``.
+/// The outcome of a ``BackendOperation``.
 public enum BlockResult: Hashable, Sendable {
     case success
     case size(UInt64)

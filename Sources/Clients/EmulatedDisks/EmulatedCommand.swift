@@ -7,7 +7,7 @@ enum EmulatedCommand {
     /// ILLEGAL REQUEST.
     case reject(Rejection)
     /// `end` is the disk size that the operation needs.
-    case submit(BlockOperation, end: UInt64 = 0)
+    case submit(BackendOperation, end: UInt64 = 0)
 
     /// Additional sense codes (SPC-4 annex D).
     enum Rejection: UInt16 {
@@ -86,7 +86,8 @@ enum EmulatedCommand {
         return access(at: start, count: count, disk) { .zero(offset: $0, byteCount: UInt64(byteCount), mayDeallocate: mayDeallocate) }
     }
 
-    private static func access(at start: UInt64, count: UInt32, _ disk: BlockProperties, _ operation: (UInt64) -> BlockOperation) -> Self {
+    private static func access(at start: UInt64, count: UInt32, _ disk: BlockProperties, _ operation: (UInt64) -> BackendOperation) -> Self
+    {
         let size = UInt64(disk.blockByteCount)
         guard start < UInt64(Int64.max) / size else { return .reject(.outOfRange) }
         return count == 0 ? .reply([]) : .submit(operation(start * size), end: (start + UInt64(count)) * size)

@@ -118,7 +118,7 @@ public final class EmulatedDisk: Sendable {
         if isIdle { resume() }
     }
 
-    private func submit(_ operation: BlockOperation, for request: Request) {
+    private func submit(_ operation: BackendOperation, for request: Request) {
         backend.submit(operation) { [self] in finish(request, result: $0) }
     }
 

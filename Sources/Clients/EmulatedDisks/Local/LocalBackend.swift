@@ -30,11 +30,11 @@ public final class LocalBackend: BlockBackend {
 
     public func close() { file.close() }
 
-    public func submit(_ operation: BlockOperation, completion: @escaping @Sendable (BlockResult) -> Void) {
+    public func submit(_ operation: BackendOperation, completion: @escaping @Sendable (BlockResult) -> Void) {
         workers.run { [self] in completion(perform(operation)) }
     }
 
-    private func perform(_ operation: BlockOperation) -> BlockResult {
+    private func perform(_ operation: BackendOperation) -> BlockResult {
         let start = LocalDiskStore.dataOffset
         do throws(EmulatedDiskError) {
             switch operation {
