@@ -293,7 +293,8 @@ let package = Package(
         library(
             "Node/NodeValidation",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DurableFiles", "Executors", "ISCSI", "KernelDisks", "Membership",
+                "Ceph", "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DurableFiles", "EmulatedDisks", "Executors", "ISCSI",
+                "KernelDisks", "Membership",
                 "MigrationRules", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Processes", "QEMU", "SCSI",
                 "SharedDisks", "SwitchoverFrames", "UnixSockets", "VMMigration", "VMProcess", "Validation", "ValidationReport", lifecycle,
                 logging, nioCore, nioPosix, nioSSL,

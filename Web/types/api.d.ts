@@ -187,6 +187,7 @@ interface ClusterTask {
 }
 
 interface ClusterUpdateStatus {
+  cephProblem?: string  // Why the update must wait for Ceph before its next step.
   isUnderWay: boolean
   lastEvent: number  // ID of the newest event. Later events report the progress.
   nodes: string[]  // Remaining nodes. While the update is in progress, the first one is being updated.
@@ -520,6 +521,7 @@ interface ProtectionProblem {
   node?: string
   remedy: string
   severity: ProtectionVerdict
+  volumes?: string[]
 }
 
 interface ProtectionReport {

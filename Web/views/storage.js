@@ -4,9 +4,11 @@ import { backendActions, removeVolume, resumeVolume } from '../actions/volumes.j
 import { Page } from '../frame/page.js'
 import { h, together, useEffect, useState } from '../parts/element.js'
 import { Heading } from '../parts/heading.js'
+import { ComplaintList } from '../parts/lists.js'
 import { Sign } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { useCapacity } from '../state/capacity.js'
+import { complaintOf } from '../state/complaints.js'
 import { carries, imageOf, isEmpty, pieces, volumesOf } from '../state/disks.js'
 import { refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
@@ -76,6 +78,7 @@ const VolumeSection = ({ volume: { label, disk, usedPart, largestFree }, nodes, 
     h('p', `${outOf(bytes(disk.byteCount * usedPart), bytes(disk.byteCount))} used, ${percent(usedPart)}`,
       fullAt && `. Full ${ahead(fullAt)} at the current growth rate`),
     h('p', `Largest contiguous free space: ${bytes(largestFree)}`)),
+  h(BackendProblems, { label }),
   h('div.extents', gathered(pieces(disk), disk.byteCount).map(piece => h(Piece, { key: piece.byteOffset, piece }))),
   h('p.ruler', ruler.map(part => h('span', { key: part }, bytes(disk.byteCount * part)))),
   h('ul.access', nodes.map(node => h('li', { key: node.name }, h(Access, { node, disk }), ' ', node.name))),
@@ -95,6 +98,15 @@ function VolumeButtons({ label, disk }) {
     disk.volumeState === 'draining'
       && h('button.button.is-slim', { onClick: () => resumeVolume(label, disk), 'aria-label': `Resume ${label}` }, 'Resume'),
     h('button.button.is-slim', { onClick: () => removeVolume(label, disk), 'aria-label': `Remove volume ${label}` }, 'Remove volume…'))
+}
+
+/**
+ * The problems of the Ceph pool or file system that stores a volume.
+ * @param {{ label: string }} props
+ */
+function BackendProblems({ label }) {
+  const problems = useCluster().status?.protection?.problems.filter(problem => problem.volumes?.includes(label)) ?? []
+  return problems.length === 0 ? null : h('div.attention', h(ComplaintList, { items: problems.map(complaintOf) }))
 }
 
 /** @param {{ disk: SharedDiskStatus }} props */

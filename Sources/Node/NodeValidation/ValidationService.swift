@@ -49,7 +49,9 @@ public actor ValidationService: Service {
     public func validationOffer() async throws(APIError) -> ValidationOffer {
         var disks: [SharedDiskStatus] = []
         var problem: String?
-        do { disks = try await service.machines.disks() } catch { problem = error.message }
+        do { disks = try await service.machines.disks().filter { service.storage.backend(of: $0.id) == nil } } catch {
+            problem = error.message
+        }
         return ValidationOffer(
             node: node, nodes: service.peers.nodes.map(\.name), cluster: clusterName,
             tests: ValidationCatalogue.tests.map(\.id), disks: disks, diskProblem: problem)
@@ -108,7 +110,7 @@ public actor ValidationService: Service {
             storage: service.storage, held: probeResources, traces: traces, guests: probeGuests,
             machines: { [service] in try await service.machines.ownMachines() },
             nodes: { [service] in try await service.machines.nodes() }, peers: service.peers, cluster: service.context,
-            networks: service.networks, logger: logger)
+            networks: service.networks, backendHealth: service.environment.backendHealth, logger: logger)
         do { return try await TestFamilies.answer(request, context) } catch {
             throw error as? APIError ?? APIError(.failed, "\(error)", node: configuration.node)
         }

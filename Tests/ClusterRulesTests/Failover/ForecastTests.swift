@@ -50,6 +50,21 @@ struct ForecastTests {
         if let text { #expect(vm?.reason?.contains(text) == true, "\(vm?.reason ?? "")", sourceLocation: sourceLocation) }
     }
 
+    @Test("A VM on Ceph is protected only if the standby node is known to be able to fence")
+    func cephFencing() {
+        func report(_ reading: BackendReading?) -> (inout ClusterState, inout NodeFacts?) -> Void {
+            { state, facts in
+                state.backends = [StateFixture.dataDisk: CephFixture.backend]
+                facts?.condition?.volumes[0].backend = reading?.condition(of: CephFixture.backend)
+            }
+        }
+        expect(.restarts, nil, after: report(CephFixture.reading()))
+        expect(.down, .fencing, "blocklist permission", after: report(CephFixture.reading(mayBlocklist: false)))
+        expect(.unknown, .unknown, "inactive", after: report(CephFixture.reading { $0.statistics?.inactiveGroups = 1 }))
+        expect(.unknown, .unknown, "unreachable", after: report(.failed("Timeout.")))
+        expect(.unknown, .unknown, "has not checked", after: report(nil))
+    }
+
     @Test("Each fault of the standby node has its own cause")
     func faults() {
         expect(.restarts, nil) { _, _ in }

@@ -8,14 +8,14 @@ import Validation
 struct HeartbeatEvidence: Hashable, Sendable, Codable {
     enum Paths: String, Sendable, Codable { case redundant, single, nvme }
 
-    /// The paths to the volumes; nil if the node has no volume.
+    /// The paths to the volumes; nil if the node has no volume on a SAN.
     var paths: Paths?
     var timeoutMilliseconds: Int
     var watchdogSeconds: Int?
 
     static func collect(_ state: ClusterState, _ context: ProbeContext) async -> Self {
         var paths: Paths?
-        for id in state.volumes.keys {
+        for id in state.volumes.keys where state.backends?[id] == nil {
             guard let disk = await context.storage.connectedDisk(id), paths != .nvme else { continue }
             paths = disk.vendor == "NVMe" ? .nvme : disk.transport.redundantPaths(to: disk.lun).isEmpty ? .single : paths ?? .redundant
         }
@@ -55,7 +55,7 @@ enum HeartbeatTests: TestFamily {
         }
         let command = "apus cluster quorum set --heartbeat-timeout \(recommendedSeconds)s"
         switch evidence.paths {
-        case nil: return .pass(subject, "The node is not connected to a volume, and writes no heartbeat.")
+        case nil: return .pass(subject, "The node is not connected to a SAN volume, so no path failover affects its heartbeat.")
         case .redundant: return .pass(subject, "The heartbeat bypasses a failed path to any volume.")
         case _ where timeout >= recommendedSeconds * 1_000:
             return .pass(subject, "The heartbeat timeout of \(timeout) ms covers a path failover.")

@@ -40,13 +40,23 @@ extension CollectedFacts {
         }
     }
 
-    /// Every disk that at least one node reaches over a storage network, in the order of their LUNs.
+    var usesCeph: Bool { answers.contains { !$0.storage.cephVolumes.isEmpty } }
+
+    /// Every LUN that at least one node reaches over a storage network, ordered by number. Ceph images have their own tests.
     var networkDisks: [NetworkDisk] {
         var seen: [DiskID: [(node: NodeName, facts: DiskFacts)]] = [:]
         for inventory in answers {
-            for disk in inventory.storage.disks where disk.transport != "local" {
+            for disk in inventory.storage.disks where disk.transport != "local" && disk.transport != "rbd" {
                 guard let id = disk.id else { continue }
                 seen[id, default: []].append((inventory.node, disk))
+            }
+        }
+        // If the nodes share no SAS disk, such disks are internal, for example those of Ceph OSDs.
+        let sas = seen.filter { $0.value.allSatisfy { $0.facts.transport == "sas" } }
+        if answers.count > 1, sas.values.allSatisfy({ Set($0.map(\.node)).count == 1 }) {
+            for (id, views) in sas where subject.namedDisks?.contains(id) != true {
+                if case .clusterSharedVolume? = views.first?.facts.content { continue }
+                seen[id] = nil
             }
         }
         let found = seen.map { id, views in
@@ -72,6 +82,9 @@ extension CollectedFacts {
 
     /// Why tests must not write to a disk that the operator named: a sentence. nil when they may.
     func obstacle(to id: DiskID) -> String? {
+        if let volume = answers.flatMap({ $0.storage.backends ?? [] }).first(where: { $0.disk == id }) {
+            return "\(volume.summary.location) is in use as the volume \(volume.label)."
+        }
         guard let disk = networkDisks.first(where: { $0.disk.id == id }) else {
             return "No node sees disk \(id) over a storage network. Run `apus disk list` to see the shared disks of a node."
         }

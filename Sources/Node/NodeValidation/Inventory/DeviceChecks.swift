@@ -77,6 +77,7 @@ enum DeviceTests: TestFamily {
         guard facts.answers.contains(where: { !$0.storage.initiators.isEmpty }) else {
             return .notApplicable("No node has an iSCSI initiator.")
         }
+        let isUnused = facts.networkDisks.isEmpty && facts.answers.allSatisfy { $0.storage.usesKernelDisks == true }
         var owners: [String: [NodeName]] = [:]
         for node in facts.answers {
             for name in Set(node.storage.initiators.map(\.name)) { owners[name, default: []].append(node.node) }
@@ -88,12 +89,12 @@ enum DeviceTests: TestFamily {
             for initiator in node.storage.initiators {
                 let others = (owners[initiator.name] ?? []).filter { $0 != node.node }
                 guard others.isEmpty else {
-                    return .failure(
-                        .node(node.node, item: initiator.name),
-                        """
-                        \(node.node) has the same initiator name as \(NodeList.text(others)): \(initiator.name) (\(initiator.source)). \
-                        The target treats them as one host, so reservations cannot tell them apart.
-                        """
+                    return ValidationFinding(
+                        isUnused ? .warning : .failure, .node(node.node, item: initiator.name),
+                        reason: """
+                            \(node.node) has the same initiator name as \(NodeList.text(others)): \(initiator.name) (\(initiator.source)). \
+                            The target treats them as one host, so reservations cannot tell them apart.
+                            """
                     )
                 }
             }

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Foundation
 import Membership
 import NodeContext
@@ -33,11 +34,21 @@ struct InventoryCollector: Sendable {
         let hasMigrationLink = await context.cluster?.engine.view.flatMap { view -> Bool? in
             view.state.nodes.count > 1 ? view.state.hasMigrationLink : view.state.quorum.resilience?.usesMigrationNetwork
         }
+        let backends = await backendVolumes()
         return await Self.offPool {
             var inventory = fill(NodeInventory(node: context.node, collectedAt: begin), answers.0, answers.1)
             inventory.storage.mark(answers.2)
+            inventory.storage.backends = backends
             inventory.network.hasMigrationLink = hasMigrationLink
             return inventory
+        }
+    }
+
+    private func backendVolumes() async -> [BackendFacts]? {
+        guard let state = await context.cluster?.engine.view?.state, let backends = state.backends else { return nil }
+        let conditions = context.backendHealth.conditions
+        return state.volumes.sorted { $0.value < $1.value }.compactMap { disk, label in
+            backends[disk].map { BackendFacts(disk: disk, label: label, summary: BackendSummary($0), condition: conditions[disk]) }
         }
     }
 
@@ -82,7 +93,12 @@ struct InventoryCollector: Sendable {
         guard context.storage.hasWay else { return .success([]) }
         let problem = ProbeProblem("The SAN did not list its disks within \(ProbePatience.command.components.seconds) s.")
         do {
-            return .success(try await within(ProbePatience.command, else: problem) { try await context.storage.inventory() })
+            let disks = try await within(ProbePatience.command, else: problem) {
+                // The inventory omits an unreachable SAN while another data path works.
+                _ = try await context.storage.transport()
+                return try await context.storage.inventory()
+            }
+            return .success(disks)
         } catch { return .failure(ProbeProblem("\(error)")) }
     }
 }

@@ -14,6 +14,10 @@ struct StorageFacts: Hashable, Sendable, Codable {
     /// Shared disks are reached by the block devices of the host's kernel: all that is done on the node is one session to them. nil where Apus opens
     /// sessions of its own.
     var usesKernelDisks: Bool?
+    /// The Ceph and local volumes of the node's cluster, including those that it cannot reach.
+    var backends: [BackendFacts]?
+
+    var cephVolumes: [BackendFacts] { (backends ?? []).filter { $0.summary.kind == .ceph } }
 }
 
 /// A disk as one node sees it.
@@ -29,7 +33,7 @@ struct DiskFacts: Hashable, Sendable, Codable {
     var serial: String?
     var byteCount: UInt64?
     var blockByteCount: Int?
-    /// How the node reaches it: `iscsi`, `fc`, `sas`, `nvme`, `local`.
+    /// How the node reaches it: `iscsi`, `fc`, `sas`, `nvme`, `rbd`, `local`.
     var transport: String?
     /// Paths that lead to the same disk, this one included.
     var pathCount: Int?
@@ -85,7 +89,9 @@ enum StorageCollector {
             let host = HostUseCollector(reader: reader, devicesOfLVM: devicesOfLVM(&reader, tools))
             for status in disks {
                 var disk = disk(status, target: target)
-                if let device = context.storage.kernelDisk(status.lun) {
+                if let backend = context.storage.backend(of: status.id) {
+                    (disk.path, disk.lun, disk.transport) = (backend.location, nil, backend.rbd == nil ? "local" : "rbd")
+                } else if let device = context.storage.kernelDisk(status.lun) {
                     describe(&disk, device, host)
                     told.formUnion(device.paths)
                 }

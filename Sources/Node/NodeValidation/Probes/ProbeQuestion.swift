@@ -42,6 +42,7 @@ struct ProbeContext: Sendable {
     /// nil with a fixed list of nodes.
     let cluster: ClusterContext?
     let networks: HostNetworks
+    let backendHealth: BackendHealth
     let logger: Logger
 }
 

@@ -42,7 +42,7 @@ actor ProbeTraces {
         self.logger = logger
         let found =
             Self.read(ScratchTrace.self, folder, logger) + Self.read(ShareTrace.self, folder, logger)
-            + Self.read(ReservationTrace.self, folder, logger)
+            + Self.read(ReservationTrace.self, folder, logger) + Self.read(CephImageTrace.self, folder, logger)
         for trace in found { known[trace.id] = trace }
         left = Set(known.keys)
     }

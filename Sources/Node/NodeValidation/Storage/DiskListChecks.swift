@@ -51,10 +51,12 @@ enum DiskListTests: TestFamily {
         // Who could not look has a finding in all-disks; here it would look as if it missed every disk.
         let looked = facts.answers.filter { node in !node.unreadable.contains { $0.what == "disks of the SAN" } }.map(\.node)
         guard !disks.isEmpty else {
+            if facts.usesCeph { return .notApplicable("The nodes use Ceph and have no LUNs. See storage/ceph-access.") }
+            if facts.subject.nodes.count == 1 { return .notApplicable("A single node needs no shared disk.") }
             return TestOutcome(
                 ValidationFinding.warning(
                     .all, "The nodes have no shared disk.",
-                    cure: "Give every node access to the same LUNs on the array. A disk witness and volumes require shared LUNs."))
+                    cure: "Give every node access to the same LUNs, or add a Ceph volume to the cluster with `apus disk add ceph`."))
         }
         var findings: [ValidationFinding] = []
         var clauses: [String] = []
@@ -150,7 +152,7 @@ enum DiskListTests: TestFamily {
                     .disk(id), "You selected \(id) for write tests, but nothing was written to it. \(obstacle)",
                     cure: "Select unused disks that every node sees, or omit --disk."))
         }
-        guard !findings.isEmpty else { return .notApplicable("The nodes have no shared disk.") }
+        guard !findings.isEmpty else { return .notApplicable("The nodes have no shared LUN.") }
         let failing = findings.filter { $0.verdict == .failure }.compactMap { finding in
             facts.networkDisks.first { $0.disk.id == finding.subject.disk }?.name
         }

@@ -24,13 +24,9 @@ enum RoomTests: TestFamily {
             guard case .clusterSharedVolume(_, let label) = disk.content, disk.disk.byteCount > 0,
                 let free = disk.views.compactMap(\.facts.freeByteCount).min()
             else { return nil }
-            let part = Double(free) / Double(disk.disk.byteCount)
-            let verdict: Verdict = part < full ? .failure : part < nearlyFull ? .warning : .pass
-            return ValidationFinding(
-                verdict, subject,
-                reason: "Volume \(label) on \(disk.name) has \(FigureText.bytes(free)) of \(FigureText.bytes(disk.disk.byteCount)) free.",
-                figures: [Figure("Free", Double(free), .bytes)])
+            return volumeSpace(subject, "\(label) on \(disk.name)", free: free, of: disk.disk.byteCount)
         }
+        findings += (facts.answers.compactMap(\.storage.backends).first ?? []).flatMap { backendSpace($0, facts) }
         for node in facts.answers {
             for share in node.storage.shares where facts.subject.shares.contains(share.path) {
                 let subject = FindingSubject.node(node.node, item: share.path)
@@ -51,6 +47,27 @@ enum RoomTests: TestFamily {
         let failing = findings.filter { $0.verdict == .failure }
         return TestOutcome(
             findings, headline: failing.isEmpty ? nil : "\(failing.count == 1 ? "a volume or share is" : "volumes or shares are") full")
+    }
+
+    private static func volumeSpace(_ subject: FindingSubject, _ name: String, free: UInt64, of size: UInt64) -> ValidationFinding {
+        let part = Double(free) / Double(size)
+        return ValidationFinding(
+            part < full ? .failure : part < nearlyFull ? .warning : .pass, subject,
+            reason: "Volume \(name) has \(FigureText.bytes(free)) of \(FigureText.bytes(size)) free.",
+            figures: [Figure("Free", Double(free), .bytes)])
+    }
+
+    private static func backendSpace(_ volume: BackendFacts, _ facts: CollectedFacts) -> [ValidationFinding] {
+        let subject = FindingSubject.disk(volume.disk)
+        let views = facts.answers.flatMap(\.storage.disks).filter { $0.id == volume.disk }
+        guard let free = views.compactMap(\.freeByteCount).min(), let size = views.compactMap(\.byteCount).max() else {
+            return [.warning(subject, "The free space of volume \(volume.label) is unknown.", cure: "Check `apus cluster status`.")]
+        }
+        var finding = volumeSpace(subject, "\(volume.label) on \(volume.summary.location)", free: free, of: size)
+        if finding.verdict.needsCure { finding.cure = "Add a volume, or run: apus disk grow \(volume.label) --size SIZE" }
+        // storage/ceph-pool reports the problems of a pool.
+        let problems = volume.summary.kind == .local ? volume.condition?.problems ?? [] : []
+        return [finding] + problems.map { ValidationFinding($0, subject) }
     }
 
     // MARK: witness-size

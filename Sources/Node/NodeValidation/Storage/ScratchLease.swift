@@ -57,6 +57,7 @@ struct ScratchQuestion: ProbeQuestion {
 
     /// The node looks for itself, whatever it is asked: a disk that carries anything of others is not written to.
     private static func writableDisk(_ id: DiskID, _ context: ProbeContext) async throws -> SharedDisk {
+        guard context.storage.backend(of: id) == nil else { throw ProbeProblem("\(id) is not a LUN, so tests do not write to it.") }
         guard let status = try await context.storage.inventory().first(where: { $0.id == id }) else {
             throw ProbeProblem("\(context.node) does not see the shared disk \(id).")
         }

@@ -4,7 +4,8 @@ public enum StorageCatalogue {
         allDisks, sharedDisks, identity, foreignContent, hostUse, space, witnessSize, latency, throughput, register, reserve, conflict,
         preempt, preemptAndAbort, clear, registrationLimit, persistence, arbitration, defence, contest, failover, simultaneousFailover,
         coherence,
-        fencedWrites, flush, atomicity, shareVisibility, shareLocks, shareSync, shareRename,
+        fencedWrites, flush, atomicity, shareVisibility, shareLocks, shareSync, shareRename, cephAccess, cephPool, cephTimeouts,
+        cephFencing,
     ]
 
     public static let allDisks = ValidationTest(
@@ -122,6 +123,22 @@ public enum StorageCatalogue {
         "share-rename", "File share: rename",
         proves: "A rename replaces a file atomically: other nodes see either the old or the new file.",
         cure: "Use a server with atomic rename, which NFS and SMB 3 specify.")
+
+    public static let cephAccess = ValidationTest(
+        .storage, "ceph-access", "Ceph: access",
+        proves: "Each node has the Ceph libraries, can open each image, and has the permission to fence.",
+        cure: "Check the libraries, the user and the image. See Docs/ceph.md.")
+    public static let cephPool = ValidationTest(
+        .storage, "ceph-pool", "Ceph: pool", proves: "Each Ceph pool is healthy, has free space and keeps enough replicas.",
+        cure: "Run `ceph health detail`.")
+    public static let cephTimeouts = ValidationTest(
+        .storage, "ceph-timeouts", "Ceph: timeouts", proves: "Ceph is configured to detect a failed host within seconds.",
+        cure: "Set the timeouts that Docs/ceph.md recommends.")
+    public static let cephFencing = ValidationTest(
+        .storage, "ceph-fencing", "Ceph: fencing",
+        proves: "No write from a Ceph client reaches a temporary image after the client is fenced.",
+        disturbance: .scratch,
+        cure: "Do not rely on failover until this test passes. Check `ceph health detail` and `ceph osd blocklist ls`.")
 
     private static func reservation(_ name: String, _ title: String, proves: String) -> ValidationTest {
         ValidationTest(
