@@ -374,7 +374,7 @@ let package = Package(
             ]),
         tests("MemoryRelayTests", ["MemoryRelay", "NodeIdentity", "SeededRandom", "UnixSockets"]),
         tests("CloudInitSeedTests", ["CloudInitSeed", "ClusterModel", subprocess]),
-        tests("DiskImagesTests", ["Checksums", "DiskImages", subprocess]),
+        tests("DiskImagesTests", ["Checksums", "DiskImages", "Executors", "Processes", "SeededRandom", subprocess]),
         tests("RecoveryPointsTests", ["DiskImages", "RecoveryPoints", "SeededRandom"]),
         tests("ResticTests", ["ClusterModel", "DiskImages", "NBDClient", "Restic", subprocess]),
         tests("QMPTests", ["QMP", "UnixSockets", nioCore, nioPosix, subprocess]),

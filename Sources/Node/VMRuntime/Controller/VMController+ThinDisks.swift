@@ -27,9 +27,10 @@ extension VMController {
         do {
             let filling = try await local.fillingDisks()
             guard !filling.isEmpty else { return false }
+            let isMoving = stored.machine.moves != nil && queue.lock.copy != nil
             cancelCopy(for: .growDisk)
-            if stored.machine.moves != nil {
-                try await DiskMove.endMoves(self)
+            try await DiskMove.makeWayForGrowth(self)
+            if isMoving {
                 recordEvent(
                     name,
                     "The disk move of \(name) was canceled because its thin disks had to grow on the source volume. Move the disks again.",

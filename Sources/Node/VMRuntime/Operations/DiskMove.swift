@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import DataPath
 import DiskImages
+import Executors
 import Foundation
 import Logging
 import MachineRules
@@ -9,6 +10,7 @@ import Membership
 import NodeContext
 import NodeStorage
 import QEMU
+import SharedDisks
 import VMMigration
 import VMProcess
 
@@ -204,6 +206,22 @@ enum DiskMove {
     static func endMoves(_ vm: isolated some VMHandle) async throws { try await toItsEnd { try await removeMoves(vm) } }
 
     private static func removeMoves(_ vm: isolated some VMHandle) async throws {
+        guard vm.stored.machine.moves != nil else { return }
+        vm.copies.detachedDisks?.cancel()
+        try await vm.storage.requireOtherLocations(of: vm.stored.machine)
+        try await stopCopies(vm)
+        guard let tidy = try await vm.allocator.change(.tidy(machine: vm.name)).machine else { return }
+        try vm.update { $0.machine = tidy }
+        vm.local?.noteFollowed(tidy)
+    }
+
+    /// Ends a move so that thin disks can grow. The space on another data path is freed later, because that path may be stalled.
+    static func makeWayForGrowth(_ vm: isolated some VMHandle) async throws {
+        if vm.storage.disksChangingPath(of: vm.stored.machine).isEmpty { return try await endMoves(vm) }
+        try await toItsEnd { try await stopCopies(vm) }
+    }
+
+    private static func stopCopies(_ vm: isolated some VMHandle) async throws {
         guard let moves = vm.stored.machine.moves else { return }
         let (disks, id) = (Set(moves.keys), vm.stored.machine.definition.id)
         if let copy = vm.copies.detachedDisks {
@@ -221,9 +239,6 @@ enum DiskMove {
         }
         // Another machine may have that room next.
         try await vm.storage.awaitEndOfCopies(of: disks.subtracting(vm.storage.disksChangingPath(of: vm.stored.machine)), vm.stored.machine)
-        guard let tidy = try await vm.allocator.change(.tidy(machine: vm.name)).machine else { return }
-        try vm.update { $0.machine = tidy }
-        vm.local?.noteFollowed(tidy)
     }
 
     /// As ``endMoves()``, for moves that are over or were interrupted: by the end of this service, of the machine, or of the node that it was on.
@@ -270,14 +285,35 @@ enum DiskMove {
         }
         let (machine, user) = (vm.stored.machine, local.process.user)
         let images = await vm.registry.state?.images ?? [:]
-        // QEMU flushes both locations before it switches, and may have to reconnect for that.
-        let attachments = try await vm.storage.moveAttachments(of: machine, for: user, images: images, areCopied: false)
+        let changesPath = !vm.storage.disksChangingPath(of: machine).isEmpty
+        let attachments: StorageAccess.MoveAttachments
+        do {
+            // QEMU flushes a complete mirror before it switches, and may have to reconnect to both locations for that.
+            attachments = try await vm.storage.moveAttachments(of: machine, for: user, images: images, areCopied: false)
+        } catch  where changesPath {
+            vm.log("cannot open both locations of a disk move", error, .info)
+            var current = machine
+            current.moves = nil
+            attachments = try await vm.storage.moveAttachments(of: current, for: user, images: images, areCopied: false)
+        }
         try await local.reopen(disks, of: machine, attachments.current, logger: vm.logger)
-        if !attachments.other.isEmpty { try await vm.storage.revokeOtherLocations(of: machine, for: user, images: images) }
+        if changesPath { try await vm.storage.revokeOtherLocations(of: machine, for: user, images: images) }
     }
 }
 
 extension StorageAccess {
+    /// Fails if a move has space on another data path that does not respond. The cleanup would hold the VM's lock during the stall.
+    fileprivate func requireOtherLocations(of machine: VirtualMachine) async throws {
+        for volume in Set(disksChangingPath(of: machine).compactMap { machine.moves?[$0]?.extents.first?.disk }) {
+            // A SCSI command outlasts its cancellation, so a child task would not meet the deadline.
+            let reading = Task { await Result { () async throws in try await knownDisk(volume).read(byteOffset: 0, count: 4_096) } }
+            defer { reading.cancel() }
+            guard try await reading.value(until: .now + .seconds(5))?.get() != nil else {
+                throw APIError(.timeout, "Disk \(volume) does not respond. Check the storage and its connection to \(name).", node: name)
+            }
+        }
+    }
+
     /// Waits until the data path has brought disks' new places up to date.
     ///
     /// - Parameter progress: Bytes of all of them.
