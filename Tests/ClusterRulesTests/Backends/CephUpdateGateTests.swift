@@ -60,7 +60,7 @@ final class CephUpdateGateTests {
 
     @Test("Statistics that lag by up to 40 seconds never release the next host early", arguments: UInt64(0)..<50)
     func staleStatistics(seed: UInt64) {
-        var random = SeededRandom(seed: seed)
+        var random = SeededGenerator(seed: seed)
         let lag = Int.random(in: 0...40, using: &random)
         let reboot = Int.random(in: 1...120, using: &random)
         let outage = reboot + Int.random(in: 1...600, using: &random)

@@ -39,7 +39,8 @@ struct ReleaseUpdateTests {
         esac
         """#
 
-    private func play(on node: LabNode) async throws {
+    /// Replaces systemd and apt on a node with scripts.
+    func play(on node: LabNode) async throws {
         for (name, text) in [("work", Self.work), ("systemctl", Self.systemctl)] {
             try Data(text.utf8).write(to: URL(filePath: node.runtimeFolder + "/" + name))
         }

@@ -1,7 +1,9 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Executors
 import Foundation
+import Logging
 import Membership
 import NodeContext
 import NodeStorage
@@ -29,14 +31,17 @@ struct InventoryCollector: Sendable {
         async let tools = ToolAnswers.ask(addresses: context.addresses, usesKernelDisks: context.storage.usesKernelDisks)
         async let disks = sanDisks()
         async let ours = clusterDisks()
+        let backends = await backendVolumes()
+        async let readings = read(backends ?? [])
         let answers = await (tools, disks, ours)
         // A cluster with one node has no links yet, so only its setting counts.
         let hasMigrationLink = await context.cluster?.engine.view.flatMap { view -> Bool? in
             view.state.nodes.count > 1 ? view.state.hasMigrationLink : view.state.quorum.resilience?.usesMigrationNetwork
         }
-        let backends = await backendVolumes()
+        let backendDisks = await readings
         return await Self.offPool {
             var inventory = fill(NodeInventory(node: context.node, collectedAt: begin), answers.0, answers.1)
+            inventory.storage.disks += backendDisks
             inventory.storage.mark(answers.2)
             inventory.storage.backends = backends
             inventory.network.hasMigrationLink = hasMigrationLink
@@ -50,6 +55,22 @@ struct InventoryCollector: Sendable {
         return state.volumes.sorted { $0.value < $1.value }.compactMap { disk, label in
             backends[disk].map { BackendFacts(disk: disk, label: label, summary: BackendSummary($0), condition: conditions[disk]) }
         }
+    }
+
+    /// A volume that cannot be read is listed without size and content.
+    private func read(_ volumes: [BackendFacts]) async -> [DiskFacts] {
+        let disks = await volumes.mapAtOnce { volume -> DiskFacts in
+            var disk = DiskFacts(id: volume.disk, path: "")
+            do {
+                let status = try await within(ProbePatience.command, else: ProbeProblem("The volume does not respond.")) {
+                    try await context.storage.findStatus(of: volume.disk)
+                }
+                if let status { disk = StorageCollector.disk(status, target: "") }
+            } catch { context.logger.warning("cannot read a volume", metadata: ["volume": "\(volume.label)", "error": "\(error)"]) }
+            (disk.path, disk.lun, disk.transport) = (volume.summary.location, nil, volume.summary.kind == .ceph ? "rbd" : "local")
+            return disk
+        }
+        return volumes.compactMap { disks[$0] }
     }
 
     /// Disks that this node's cluster has taken into use. An empty volume is in use too, and the witness at every moment.
@@ -93,12 +114,7 @@ struct InventoryCollector: Sendable {
         guard context.storage.hasWay else { return .success([]) }
         let problem = ProbeProblem("The SAN did not list its disks within \(ProbePatience.command.components.seconds) s.")
         do {
-            let disks = try await within(ProbePatience.command, else: problem) {
-                // The inventory omits an unreachable SAN while another data path works.
-                _ = try await context.storage.transport()
-                return try await context.storage.inventory()
-            }
-            return .success(disks)
+            return .success(try await within(ProbePatience.command, else: problem) { try await context.storage.sanInventory() })
         } catch { return .failure(ProbeProblem("\(error)")) }
     }
 }

@@ -89,9 +89,7 @@ enum StorageCollector {
             let host = HostUseCollector(reader: reader, devicesOfLVM: devicesOfLVM(&reader, tools))
             for status in disks {
                 var disk = disk(status, target: target)
-                if let backend = context.storage.backend(of: status.id) {
-                    (disk.path, disk.lun, disk.transport) = (backend.location, nil, backend.rbd == nil ? "local" : "rbd")
-                } else if let device = context.storage.kernelDisk(status.lun) {
+                if let device = context.storage.kernelDisk(status.lun) {
                     describe(&disk, device, host)
                     told.formUnion(device.paths)
                 }
@@ -144,7 +142,7 @@ enum StorageCollector {
         }
     }
 
-    private static func disk(_ status: SharedDiskStatus, target: String) -> DiskFacts {
+    static func disk(_ status: SharedDiskStatus, target: String) -> DiskFacts {
         var disk = DiskFacts(path: target.isEmpty ? "LUN \(status.lun)" : "\(target)/\(status.lun)")
         disk.id = status.id
         disk.lun = status.lun
