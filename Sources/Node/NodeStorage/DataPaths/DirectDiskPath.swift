@@ -14,7 +14,7 @@ import Synchronization
 /// `apus-diskd` still holds the lock and serves the node service. It also serves a VM whose devices cannot be created.
 final class DirectDiskPath: DiskPath {
     /// udev creates the device nodes. Lab nodes and containers have no udev, and must not change the devices of their host.
-    static var isAvailable: Bool { ["/dev/mapper/control", "/run/udev/control"].allSatisfy { access($0, F_OK) == 0 } }
+    static var isAvailable: Bool { ["/dev/mapper/control", "/run/udev/control"].allSatisfy(FileManager.default.fileExists(atPath:)) }
 
     private struct State {
         var blockDevice: LocalBlockDevice?
