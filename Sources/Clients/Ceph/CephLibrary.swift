@@ -14,8 +14,18 @@ extension CephLibrary {
                 "Cannot load the Ceph client libraries: \(String(cString: message)). "
                     + "Install version 16 or later on every node with `apt install librbd1`.")
         }
+        _ = exitHandler
         return functions
     }
+
+    /// Skips the static destructors of the libraries at exit. They free data that the threads of a client still use.
+    ///
+    /// Exit handlers run in reverse order, so this one must be registered after the libraries are loaded.
+    private static let exitHandler = on_exit(
+        { status, _ in
+            fflush(nil)
+            _exit(status)
+        }, nil)
 }
 
 /// Calls a function that writes a null-terminated string into a buffer.
