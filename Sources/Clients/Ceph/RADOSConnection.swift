@@ -94,7 +94,12 @@ final class RADOSConnection: @unchecked Sendable {
     func blocklist(_ address: String, seconds: Int) throws(CephError) {
         try Self.requireNonce(in: address)
         // The monitor rejects an expiry that is a JSON integer.
-        _ = try command("osd blocklist", ["blocklistop": "add", "addr": address, "expire": Double(seconds) + 0.5])
+        let arguments: [String: Any] = ["blocklistop": "add", "addr": address, "expire": Double(seconds) + 0.5]
+        do { _ = try command("osd blocklist", arguments) } catch {
+            guard error.code == EACCES else { throw error }
+            // A connection keeps the capabilities that the user had when it connected.
+            _ = try RADOSConnection(to: image, timeout: .seconds(15), carriesData: false).command("osd blocklist", arguments)
+        }
     }
 
     func awaitLatestMap() throws(CephError) { try check(library.rados_wait_for_latest_osdmap(cluster), "fetch the latest OSD map") }
