@@ -5,6 +5,7 @@ import Logging
 import Membership
 import NodeContext
 import NodeIdentity
+import NodeStorage
 import ServiceLifecycle
 import Validation
 import ValidationReport
