@@ -88,10 +88,10 @@ struct BackendMoveTests {
         let tpm = FileManager.default.fileExists(atPath: "/dev/fuse") ? "guest: windows, " : ""
         try await shell.run(
             """
-            apus image add $PWD/stopped.img --name data
+            apus image add $PWD/stopped.img --name virtio-win
             echo '{name: spare, memory: 128 MiB, firmware: uefi, \(tpm)disks: [{name: root, size: 2 MiB, thin: true}]}' >spare.yaml
-            apus vm create spare.yaml --image data
-            apus vm set spare cdrom=data
+            apus vm create spare.yaml --image virtio-win
+            apus vm set spare cdrom=virtio-win
             apus vm snapshot create spare first
             apus vm start spare
             apus vm pause spare
