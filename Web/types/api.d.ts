@@ -161,7 +161,7 @@ interface ClusterStatusReport {
   votesPresent: number
   votesTotal: number
   warnings: string[]
-  witness?: ClusterWitnessLine
+  witness?: { condition: 'present' | 'maintenance' | 'lost', description: string, holder?: string, problem?: string, votes: number }
 }
 
 interface ClusterTask {
@@ -192,14 +192,6 @@ interface ClusterUpdateStatus {
   lastEvent: number  // ID of the newest event. Later events report the progress.
   nodes: string[]  // Remaining nodes. While the update is in progress, the first one is being updated.
   problem?: string  // Why the update stopped before all nodes were updated.
-}
-
-interface ClusterWitnessLine {
-  condition: 'present' | 'maintenance' | 'lost'
-  description: string
-  holder?: string  // Node that holds the witness, as last read by the responding node.
-  problem?: string
-  votes: number
 }
 
 interface ConfigurationFile {
@@ -452,7 +444,7 @@ interface NodeFacts {
   bridgeDelays?: Record<string, number>  // For each bridge with spanning tree enabled, the seconds until a VM that migrates to this node is reachable.
   bridges: string[]
   certificateWarning?: string
-  condition?: { fenceDevices: Record<string, boolean>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], missingFiles?: string[], storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', disk: string, label: string })[] }
+  condition?: { fenceDevices: Record<string, boolean>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], missingFiles?: string[], storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string })[] }
   cpuAddressBits?: number  // Width of the host's physical addresses.
   cpuFeatures?: string[]  // CPU features that are available to guests on this node, by their QEMU names.
   cpuModels: string[]
