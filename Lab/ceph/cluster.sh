@@ -80,6 +80,8 @@ osd_op_queue = wpq
 # Tests fail hosts far more often than Ceph expects.
 osd_max_markdown_count = 1000
 END
+  # A placement group without replicas stays "laggy" forever once its read lease has expired. The lease must outlast each stall.
+  [ $# != 1 ] || echo "osd_pool_default_read_lease_ratio = 150" >>"$CEPH_CONF"
   monmaptool --create --fsid "$fsid" "${members[@]}" "$directory/monmap"
 }
 
