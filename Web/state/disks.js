@@ -42,8 +42,17 @@ export function pieces(disk) {
  */
 export const imageOf = name => name.startsWith('.image/') ? name.slice('.image/'.length) : undefined
 
+/**
+ * The label of a backend disk that the node cannot read, or its ID if it has no label; undefined for other disks.
+ * @param {SharedDiskStatus} disk
+ */
+export const unreadableName = ({ id, content, backend, byteCount }) => backend && byteCount === 0 && 'damaged' in content
+  ? /^volume (.+?) is unreadable: /.exec(content.damaged.description)?.[1] ?? id : undefined
+
 /** @param {SharedDiskStatus} disk */
-export function carries({ content }) {
+export function carries(disk) {
+  const { content } = disk
+  if ('damaged' in content && unreadableName(disk)) return content.damaged.description.replace(/^./, first => first.toUpperCase())
   if ('empty' in content) return 'Empty'
   if ('clusterSharedVolume' in content) return `Volume ${content.clusterSharedVolume.label}`
   if ('damaged' in content) return `Damaged: ${content.damaged.description}`

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { emptyCluster, fold } from '../state/cluster.js'
-import { pieces } from '../state/disks.js'
+import { carries, pieces, unreadableName } from '../state/disks.js'
 import { lines } from '../state/lines.js'
 import { predictedCurve } from '../state/prediction.js'
 import { channelOf, firstReceiver, isComplete, keepsSecret, wishOf } from '../state/receiver-wish.js'
@@ -81,4 +81,11 @@ test('A secret is kept only for the place that it belongs to', () => {
   assert.equal(keepsSecret({ ...wish, url: 'https://example.com/b' }, { receiver, hasSecret: true }), false)
   assert.equal(keepsSecret({ ...wish, secret: 'new' }, { receiver, hasSecret: true }), false)
   assert.equal(keepsSecret(wish, { receiver, hasSecret: false }), false)
+})
+
+test('an unreadable backend disk shows its label and the cause', () => {
+  const disk = { id: 'a', byteCount: 0, backend: { kind: 'ceph' }, content: { damaged: { description: 'volume c1 is unreadable: No key.' } } }
+  assert.equal(unreadableName(disk), 'c1')
+  assert.equal(carries(disk), 'Volume c1 is unreadable: No key.')
+  assert.equal(unreadableName({ ...disk, byteCount: 512 }), undefined)
 })

@@ -9,7 +9,7 @@ import { Sign } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { useCapacity } from '../state/capacity.js'
 import { complaintOf } from '../state/complaints.js'
-import { carries, imageOf, isEmpty, pieces, volumesOf } from '../state/disks.js'
+import { carries, imageOf, isEmpty, pieces, unreadableName, volumesOf } from '../state/disks.js'
 import { refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { bytes, counted, outOf, percent } from '../words/numbers.js'
@@ -53,12 +53,18 @@ export function Storage({ volume }) {
 /** @param {{ disk: SharedDiskStatus, nodes: NodeStatus[], canTake: boolean }} props canTake: whether it can be made a volume */
 const DiskRow = ({ disk, nodes, canTake }) => h('tr',
   h('td.number', disk.backend ? { local: 'Local', ceph: 'Ceph' }[disk.backend.kind] : disk.lun),
-  h('th', { scope: 'row' }, carries(disk)),
-  h('td.number', bytes(disk.byteCount)),
+  h('th', { scope: 'row' }, carries(disk), h(UnreadableButtons, { disk })),
+  h('td.number', disk.byteCount > 0 && bytes(disk.byteCount)),
   h('td.less.quiet', disk.id),
   nodes.map(node => h('td.who', { key: node.name }, h(Access, { node, disk }))),
   h('td.number.less', canTake &&
     h('a.button.is-slim', { href: `${pageOf('add-volume')}?disk=${encodeURIComponent(disk.id)}` }, 'Use as volume…')))
+
+/** @param {{ disk: SharedDiskStatus }} props */
+function UnreadableButtons({ disk }) {
+  const label = unreadableName(disk)
+  return label ? h(VolumeButtons, { label, disk }) : null
+}
 
 /** @param {{ node: NodeStatus, disk: SharedDiskStatus }} props */
 function Access({ node, disk }) {
@@ -94,7 +100,8 @@ function VolumeButtons({ label, disk }) {
   /** @param {string} word @param {string} action */
   const link = (word, action) => h('a.button.is-slim', { href: pageOf('storage', label, action), 'aria-label': `${word} ${label}` }, `${word}…`)
   return h('p.row.after',
-    isUsed && together(link('Grow', 'grow'), link('Drain', 'drain'), disk.backend?.kind === 'ceph' && link('Edit', 'ceph')),
+    isUsed && !unreadableName(disk) && together(link('Grow', 'grow'), link('Drain', 'drain')),
+    isUsed && disk.backend?.kind === 'ceph' && link('Edit', 'ceph'),
     disk.volumeState === 'draining'
       && h('button.button.is-slim', { onClick: () => resumeVolume(label, disk), 'aria-label': `Resume ${label}` }, 'Resume'),
     h('button.button.is-slim', { onClick: () => removeVolume(label, disk), 'aria-label': `Remove volume ${label}` }, 'Remove volume…'))

@@ -2,7 +2,7 @@ import { h, together, useState } from '../parts/element.js'
 import { ChoiceField, TextField, optionsOf } from '../parts/fields.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
-import { volumesOf } from '../state/disks.js'
+import { unreadableName, volumesOf } from '../state/disks.js'
 import { order } from '../state/orders.js'
 import { useCluster } from '../state/store.js'
 import { Missing } from '../views/missing.js'
@@ -19,6 +19,8 @@ import { Problem, Wizard } from './wizard.js'
 export function ChangeVolume({ name, action }) {
   const cluster = useCluster()
   const volume = volumesOf(cluster).find(volume => volume.label === name && volume.disk.volumeState !== 'unused')
+  const unreadable = [...cluster.disks.values()].find(disk => unreadableName(disk) === name)
+  if (unreadable && action === 'ceph') return h(CephSettings, { label: name, disk: unreadable })
   if (!volume) return h(Missing, { what: 'volume', name, isLoading: !cluster.status })
   return h({ grow: Grow, drain: Drain, ceph: CephSettings }[action], volume)
 }
@@ -51,7 +53,7 @@ function Drain({ id, label }) {
     })))
 }
 
-/** @param {Volume} volume */
+/** @param {Pick<Volume, 'label' | 'disk'>} volume */
 function CephSettings({ label, disk: { backend } }) {
   const [initial] = useState({ monitors: backend?.monitors?.join(' ') ?? '', user: backend?.user ?? '', key: '' })
   const [access, setAccess] = useState(initial)

@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import NodeContext
+import NodeStorage
 
 extension MachineService {
     /// The endpoints that this component handles.
@@ -26,7 +27,7 @@ extension MachineService {
         Route(Endpoints.balance) { service, _ in try await service.balance() },
         Route(Endpoints.startMigration) { try await $0.startMigration($1.body) },
         Route(Endpoints.migrations) { service, _ in try await service.migrations() },
-        Route(Endpoints.disks) { service, _ in try await service.disks() },
+        Route(Endpoints.disks) { service, _ in try await service.allocator.disksIncludingUnreadable() },
         Route(Endpoints.initializeDisk) { try await $0.initializeDisk($1.body) },
         Route(streaming: Endpoints.followMigration) { try await $0.followMigration($1.uuid("id")) },
         Route(Endpoints.createMachine) { try await $0.createMachine($1.body) },

@@ -18,6 +18,7 @@ struct BackendVolumeTests {
             try await lab.formCluster(of: [lab.nodes[0]], witness: .none)
             let shell = ShellLab(lab: lab, folder: "/var/lib/apus")
             try await addLocal(shell)
+            try await listUnreadable(shell)
             try await addCeph(shell)
             try await restore(shell)
             try await addNode(shell)
@@ -42,6 +43,21 @@ struct BackendVolumeTests {
         #expect(try await shell.run("apus disk grow local --size 96M; apus disk show local").contains("local disk \(path)"))
         #expect(try await shell.client.disks().map(\.byteCount) == [96 << 20])
         try await shell.createMachine("one", mebibytes: 2)
+    }
+
+    /// The only disk loses its file, and its data path restarts.
+    private func listUnreadable(_ shell: ShellLab) async throws {
+        let path = shell.lab.localVolumePath("local")
+        try await shell.run("mv \(path) \(path).moved")
+        for process in shell.lab.nodes[0].member.processes(named: "apus-diskd") { kill(process, SIGKILL) }
+        let isListed = try await eventually(within: 60, every: 500) { try await shell.client.disks().map(\.byteCount) == [0] }
+        try #require(isListed)
+        for command in ["list", "show local"] {
+            #expect(try await shell.run("apus disk \(command)").contains("volume local is unreadable: "))
+        }
+        try await shell.run("mv \(path).moved \(path)")
+        let isReadable = try await eventually(within: 60, every: 500) { try await shell.client.disks().first?.freeByteCount != nil }
+        try #require(isReadable)
     }
 
     private func addCeph(_ shell: ShellLab) async throws {

@@ -50,7 +50,7 @@ extension MembershipService {
             let up = state.nodes.values.filter { $0.presence == .up && $0.name != node }.map(\.name).sorted()
             for name in up {
                 switch replies[name] {
-                case .success(let disks): views.append(.init(node: name, disks: disks))
+                case .success(let disks): views.append(.init(node: name, disks: disks.filter { $0.backend == nil }))
                 case .failure(let error): views.append(.init(node: name, disks: [], problem: error.message))
                 case nil: views.append(.init(node: name, disks: [], problem: "\(name) was not queried."))
                 }

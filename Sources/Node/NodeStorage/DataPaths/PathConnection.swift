@@ -25,6 +25,8 @@ actor PathConnection {
     private var link: Link?
     private var opening: Task<Link, any Error>?
     private var isRemoved = false
+    /// Why the last attempt to open a session failed; nil after a success.
+    private(set) var openFailure: String?
     /// When ``visibleDisks()`` stops waiting for a new session. It waits once for each outage.
     private var reconnectDeadline: ContinuousClock.Instant?
     /// Whether ``surveyUnlessStalled()`` has given up on this path. The next successful survey resets it.
@@ -87,7 +89,12 @@ actor PathConnection {
         let task = Task { try await open() }
         opening = task
         defer { opening = nil }
-        let new = try await task.value
+        let new: Link
+        do { new = try await task.value } catch {
+            openFailure = (error as? APIError)?.message ?? "\(error)"
+            throw error
+        }
+        openFailure = nil
         link = new
         reconnectDeadline = nil
         return new

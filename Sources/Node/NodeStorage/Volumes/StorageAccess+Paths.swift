@@ -91,21 +91,31 @@ extension StorageAccess {
         }
     }
 
-    /// Surveys all paths concurrently. It waits for a stalled path, and fails with it, only if no other path has a disk.
+    /// Surveys all paths concurrently. If no useful path responds in time, it waits for the first one that does.
     ///
+    /// - Parameter isUseful: Whether a path has what the caller needs. By default, any disk is enough.
     /// - Returns: The paths that have a session, starting with the SAN. A stalled path has the result of its last survey.
-    func surveyAllPaths() async throws -> [(link: PathConnection.Link, isStalled: Bool)] {
+    /// - Throws: The failure of a path, if no other path has a disk.
+    func surveyAllPaths(
+        until isUseful: @Sendable (PathConnection.Link) -> Bool = { !$0.inventory.items.isEmpty }
+    ) async throws -> [(link: PathConnection.Link, isStalled: Bool)] {
         await backends?.addMissing()
         let connections = connections
-        let responsive =
-            connections.count > 1 ? await connections.mapAtOnce { await $0.surveyUnlessStalled() }.compactMapValues(\.self) : [:]
-        let hasDisks = responsive.values.contains { !$0.inventory.items.isEmpty }
+        guard connections.count > 1 else { return [(try await san.surveyAgain(), false)] }
+        var responsive = await connections.mapAtOnce { await $0.surveyUnlessStalled() }.compactMapValues(\.self)
+        if !responsive.values.contains(where: isUseful) {
+            let slow = connections.filter { responsive[$0.key] == nil }
+            let late = await PathRace.run(on: slow, until: isUseful) { try await $0.surveyAgain() }
+            try Task.checkCancellation()
+            responsive.merge(late.values) { $1 }
+            if let failure = late.failure, responsive.values.allSatisfy(\.inventory.items.isEmpty) { throw failure }
+        }
         var result: [(link: PathConnection.Link, isStalled: Bool)] = []
         for (id, connection) in connections.sorted(by: { $0.key < $1.key }) {
             if let link = responsive[id] {
                 result.append((link, false))
-            } else if let link = hasDisks ? await connection.current : try await connection.surveyAgain() {
-                result.append((link, hasDisks))
+            } else if let link = await connection.current {
+                result.append((link, true))
             }
         }
         return result

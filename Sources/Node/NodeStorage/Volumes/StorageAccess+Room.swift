@@ -69,7 +69,12 @@ extension StorageAccess {
             let link = try await connection(of: id).surveyAgain()
             surveys = [(link, false)]
         } else {
-            surveys = try await surveyAllPaths()
+            surveys = try await surveyAllPaths { link in
+                link.volumes.contains { id, volume in
+                    if let label { return volume.label == label }
+                    return labels.isEmpty || labels[id] != nil && known[id]?.isDraining != true
+                }
+            }
         }
         let volumes = surveys.flatMap(\.link.volumes.values)
         if let label {

@@ -26,6 +26,24 @@ package struct VolumeAllocator: NodeComponent {
         return disks.map(state.annotated)
     }
 
+    /// The list for administrators: ``disks()``, and each unreadable backend disk as a damaged disk of size 0.
+    package func disksIncludingUnreadable() async throws(APIError) -> [SharedDiskStatus] {
+        guard let state = await registry.state, let backends = state.backends, !backends.isEmpty else { return try await disks() }
+        var listed: [SharedDiskStatus] = []
+        var failure: String?
+        do { listed = try await disks() } catch { failure = error.message }
+        for id in Set(backends.keys).subtracting(listed.map(\.id)).sorted() {
+            let cause = await storage.connections[.backend(id)]?.openFailure ?? failure ?? "The disk has not responded yet."
+            // The CLI and the console take the label from this text.
+            let subject = state.volumes[id].map { "volume \($0)" } ?? "the disk"
+            let disk = SharedDiskStatus(
+                id: id, lun: 0, vendor: "", product: "", serial: "", byteCount: 0, blockByteCount: 512,
+                content: .damaged("\(subject) is unreadable: \(cause)"), freeByteCount: nil, extents: [])
+            listed.append(state.annotated(disk))
+        }
+        return listed
+    }
+
     package func initializeDisk(_ request: InitializeDiskRequest) async throws(APIError) -> SharedDiskStatus {
         try await requireQuorum(to: "initialize a disk")
         guard peers.isCoordinator else { return try await coordinator().call(Endpoints.initializeDisk, body: request) }

@@ -55,7 +55,7 @@ struct DiskCommand: AsyncParsableCommand {
             var table = Table(">LUN", "DISK", ">SIZE", "CONTENT", ">FREE", "PRODUCT", "SERIAL")
             for disk in disks {
                 table.add(
-                    disk.backend == nil ? String(disk.lun) : nil, disk.id.rawValue, Units.bytes(disk.byteCount),
+                    disk.backend == nil ? String(disk.lun) : nil, disk.id.rawValue, disk.byteCount == 0 ? nil : Units.bytes(disk.byteCount),
                     content(disk.content) + (disk.volumeState.flatMap { $0 == .active ? nil : " (\($0.rawValue))" } ?? ""),
                     disk.freeByteCount.map(Units.bytes), disk.backend?.description ?? "\(disk.vendor) \(disk.product)",
                     disk.backend == nil ? disk.serial : nil)
@@ -95,7 +95,7 @@ struct DiskCommand: AsyncParsableCommand {
             case .clusterSharedVolume(_, let label): "volume \(label)"
             // A witness names its cluster; called foreign, the one of this cluster would look like somebody's data.
             case .foreign(let what): what.hasPrefix("witness disk") ? what : "foreign: \(what)"
-            case .damaged(let what): "damaged: \(what)"
+            case .damaged(let what): what.contains(" is unreadable: ") ? what : "damaged: \(what)"
             }
         }
     }

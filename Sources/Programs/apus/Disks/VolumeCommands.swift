@@ -37,19 +37,22 @@ struct ShowDisk: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let matches = try await client.disks().filter { $0.id.rawValue == volume || DiskCommand.List.label($0) == volume }
+        let matches = try await client.disks().filter {
+            if case .damaged(let text) = $0.content, text.hasPrefix("volume \(volume) is unreadable: ") { return true }
+            return $0.id.rawValue == volume || DiskCommand.List.label($0) == volume
+        }
         guard let disk = matches.first else { throw APIError(.notFound, "The node sees no volume or disk \(volume). See: apus disk list") }
         guard matches.count == 1 else {
             throw APIError(.refused, "Several disks have the label \(volume). Use the disk ID from: apus disk list")
         }
         let fields: KeyValuePairs<String, String?> = [
             "Disk:     ": disk.id.rawValue, "Content:  ": DiskCommand.List.content(disk.content), "State:    ": disk.volumeState?.rawValue,
-            "Size:     ": Units.bytes(disk.byteCount), "Free:     ": disk.freeByteCount.map(Units.bytes),
+            "Size:     ": disk.byteCount == 0 ? nil : Units.bytes(disk.byteCount), "Free:     ": disk.freeByteCount.map(Units.bytes),
             "Backend:  ": disk.backend?.description ?? "LUN \(disk.lun), \(disk.vendor) \(disk.product)",
             "Monitors: ": disk.backend?.monitors?.joined(separator: " "), "User:     ": disk.backend?.user,
         ]
         let lines = fields.compactMap { name, value in value.map { name + $0 } }
-        try show(disk) { lines.joined(separator: "\n") + "\n\n" + DiskCommand.List.extentText([disk]) }
+        try show(disk) { lines.joined(separator: "\n") + (disk.byteCount == 0 ? "" : "\n\n" + DiskCommand.List.extentText([disk])) }
     }
 }
 

@@ -36,6 +36,9 @@ struct SingleServer {
         if membership.state == .member {
             try await waitForQuorum()
             for disk in try await client.disks() where disk.volumeState != .unused {
+                if case .damaged(let problem) = disk.content, disk.backend != nil {
+                    throw CommandFailure(message: "Repair or remove the disk \(disk.id) first: \(problem)")
+                }
                 if case .clusterSharedVolume(_, let label) = disk.content { state.volumes[disk.id] = label }
             }
         }
