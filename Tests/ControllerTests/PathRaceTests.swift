@@ -13,7 +13,8 @@ struct PathRaceTests {
         let thaw = Inbox<Void>()
         defer { thaw.finish() }
         let paths = Dictionary(uniqueKeysWithValues: names.map { (DataPathID.backend(DiskID($0)), $0) })
-        return await PathRace.run(on: paths, until: { $0 != "empty" }) { (name: String) async throws -> String in
+        let isUseful: @Sendable (String) -> Bool = { $0 != "empty" }
+        return await PathRace.run(on: paths, until: isUseful) { (name: String) async throws -> String in
             if name == "failed" { throw Failure() }
             if name == "stalled" { await Task { for await _ in thaw {} }.value }
             if name == "slow" { try await Task.sleep(for: .milliseconds(20)) }
