@@ -81,21 +81,6 @@ public final class CephClient: Sendable {
         try await run { connection throws(CephError) in try connection.command(prefix, arguments) }
     }
 
-    /// The value of an option for this client; nil if the option is unknown or is the key.
-    ///
-    /// It reflects the `global` and `client` sections of the monitors' database, but no `ceph.conf`.
-    public func configurationValue(_ name: String) async throws(CephError) -> String? {
-        guard name != "key" else { return nil }
-        do {
-            return try await run { connection throws(CephError) in
-                try readString("read the Ceph option \(name)") { connection.library.rados_conf_get(connection.cluster, name, $0, $1) }
-            }
-        } catch {
-            if error.code == ENOENT { return nil }
-            throw error
-        }
-    }
-
     /// Checks that the user can fence, by blocklisting a temporary client for one second.
     public func verifyBlocklistPermission() async throws(CephError) {
         try await run { [timeout] connection throws(CephError) in

@@ -1,6 +1,5 @@
 import ClusterModel
 import DataPath
-import EmulatedDisks
 import Foundation
 import ISCSI
 import QEMU
@@ -20,7 +19,6 @@ package protocol SANSession: SCSITransport {
     func close() async
 }
 extension ISCSISession: SANSession {}
-extension EmulatedSession: SANSession {}
 
 /// One through which machines are served, too.
 package protocol ServingSession: SANSession {

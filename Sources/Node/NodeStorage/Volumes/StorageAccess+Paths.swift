@@ -1,10 +1,7 @@
-import Ceph
 import ClusterAPI
 import ClusterModel
 import DataPath
-import EmulatedDisks
 import Executors
-import ISCSI
 import SharedDisks
 
 /// Maps disks to data paths, and combines the state of all paths.
@@ -74,21 +71,6 @@ extension StorageAccess {
     func servedLink(on path: DataPathID) async throws -> ServedLink? {
         guard dataPath != nil, let link = try await connections[path]?.connected() else { return nil }
         return (link.session as? any ServingSession).map { ($0, link.inventory) }
-    }
-
-    /// Opens a private session to a disk. For a backend disk, each session is a new nexus, whatever its identity.
-    package func session(
-        for disk: DiskID, as identity: ISCSISessionIdentity = ISCSISessionIdentity(), silenceLimit: Duration = .seconds(5),
-        within limit: Duration
-    ) async throws -> any SANSession {
-        await backends?.addMissing()
-        guard let backend = backend(of: disk) else { return try await session(as: identity, silenceLimit: silenceLimit, within: limit) }
-        return try await EmulatedSession.open(name: backend.location, within: limit) {
-            switch backend {
-            case .local(let local): return try LocalBackend(path: local.path, id: disk, isExclusive: false)
-            case .rbd(let image): return try RBDBackend(image: image, id: disk)
-            }
-        }
     }
 
     /// Surveys all paths concurrently. If no useful path responds in time, it waits for the first one that does.
