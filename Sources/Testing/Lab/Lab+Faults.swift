@@ -35,7 +35,7 @@ extension Lab {
         try await storage.start()
     }
 
-    /// Ends the SAN's service without a warning and starts it anew.
+    /// Kills the iSCSI target and restarts it.
     public func restartSAN() async throws(LabError) {
         try await stopSAN()
         try await startSAN()

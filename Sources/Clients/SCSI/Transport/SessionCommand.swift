@@ -6,7 +6,7 @@ open class SessionCommand {
     public struct Answer: Sendable {
         public var status: SCSIStatus
         public var sense: SCSISense?
-        /// How much less came than the memory has room for.
+        /// The residual count: the bytes of the buffer that were not transferred.
         public var missingByteCount: Int
         public init(status: SCSIStatus, sense: SCSISense? = nil, missingByteCount: Int = 0) {
             self.status = status
@@ -28,7 +28,7 @@ open class SessionCommand {
     /// Called once: the target has answered, or, with nil, the session ended before it did or the command was given up. Its memory is free.
     open func answered(_ answer: Answer?) {}
 
-    /// To be called by whoever carries the command. What comes after the first call has no effect.
+    /// The transport calls this to complete the command. Later calls have no effect.
     public final func end(_ answer: Answer?) {
         guard !isOver else { return }
         isOver = true
