@@ -3,6 +3,7 @@
 import json
 import os
 import signal
+import subprocess
 import sys
 import threading
 import time
@@ -50,23 +51,32 @@ def initialize():
     command("osd pool application enable", pool=POOL, app="rbd")
 
 
+def print_states():
+    """Prints the state of each placement group. The OSDs answer the query, so it works without a manager."""
+    cluster.wait_for_latest_osdmap()
+    for number in range(PLACEMENT_GROUPS):
+        group = f"{cluster.pool_lookup(POOL)}.{number:x}"
+        status, output, _ = cluster.pg_command(group, json.dumps({"prefix": "query", "pgid": group, "format": "json"}), b"")
+        print(json.loads(output)["state"] if status == 0 else "unknown")
+
+
 def wait(osd_count):
     """Waits for that many OSDs, and for the pool. If no OSD is missing, the pool must also have recovered."""
     def osds():
         return json.loads(command("osd stat"))
 
-    def is_ready(group):
-        cluster.wait_for_latest_osdmap()
-        # The OSDs answer this query, so it works without a manager.
-        status, output, _ = cluster.pg_command(group, json.dumps({"prefix": "query", "pgid": group, "format": "json"}), b"")
-        return status == 0 and states <= set(json.loads(output)["state"].split("+"))
+    def is_ready():
+        # A query to an OSD that restarts can get lost or crash librados, so a child process sends it.
+        query = subprocess.run(["timeout", "--signal=KILL", "5", sys.executable, __file__, "print-states"], stdout=subprocess.PIPE)
+        if query.returncode != 0:
+            print(f"The query of the placement groups ended with status {query.returncode}.", flush=True)
+            return False
+        return all(states <= set(state.split("+")) for state in query.stdout.decode().split())
 
     wait_until(f"{osd_count} OSDs are up", lambda: osds()["num_up_osds"] == int(osd_count))
-    cluster.wait_for_latest_osdmap()
     replicas = json.loads(command("osd pool get", pool=POOL, var="size"))["size"]
     states = {"active", "clean"} if replicas <= osds()["num_osds"] == int(osd_count) else {"active"}
-    groups = [f"{cluster.pool_lookup(POOL)}.{number:x}" for number in range(PLACEMENT_GROUPS)]
-    wait_until(f"all placement groups are {'+'.join(sorted(states))}", lambda: all(map(is_ready, groups)))
+    wait_until(f"all placement groups are {'+'.join(sorted(states))}", is_ready)
 
 
 def wait_for_manager():
@@ -95,8 +105,6 @@ def measure_stall():
     print(longest)
 
 
-# A query to an OSD that restarts can get lost.
-settings = {"rados_osd_op_timeout": "2"} if sys.argv[1] == "wait" else {}
-with rados.Rados(conffile=os.environ["CEPH_CONF"], conf=settings) as cluster:
-    actions = {action.__name__: action for action in (add_osd, initialize, wait, wait_for_manager, measure_stall)}
+with rados.Rados(conffile=os.environ["CEPH_CONF"]) as cluster:
+    actions = {action.__name__: action for action in (add_osd, initialize, print_states, wait, wait_for_manager, measure_stall)}
     actions[sys.argv[1].replace("-", "_")](*sys.argv[2:])
