@@ -7,7 +7,7 @@
 nodes=(n1) variant=() packages=() lab_package=
 volume=/var/lib/apus-volumes/local.img
 if [ "${1:-}" = --bench ]; then variant=(--kvm); export APUS_HOSTS_MEMORY=${APUS_HOSTS_MEMORY:-2560}; shift; fi
-[ $# != 0 ] || set -- "$here"/../../build-packages/${DEBIAN:+$DEBIAN/}*.deb
+[ $# != 0 ] || set -- "$here"/../../build-packages/${DEBIAN:+$DEBIAN/}{,lab/}*.deb
 for package; do
   [ -e "$package" ] || die "there is no $package; build the packages with \`make package\` or Lab/hosts/packages.sh"
   case ${package##*/} in apus_* | apus-node_*) packages+=("$package") ;; apus-lab_*) lab_package=$package ;; esac
