@@ -167,12 +167,14 @@ extension ConsoleTests {
                 let lines = try await apus("tasks logged", at: "n2", stage).split(separator: "\n")
                 #expect(lines.count { $0.contains("Backing up logged") } == 3, "\(lines)")
 
-                try await stage.visit("tasks")
-                let hold = n2.runtimeFolder + "/hold"
+                // The VM has failed over if n2 was off for long enough.
+                let worker = try stage.node(await stage.owner(of: "logged"))
+                try await stage.visit("tasks", at: worker.name == n2.name ? "n1" : "n2")
+                let hold = worker.runtimeFolder + "/hold"
                 try FileManager.default.createDirectory(atPath: hold, withIntermediateDirectories: true)
                 defer { try? FileManager.default.removeItem(atPath: hold) }
                 try Data().write(to: URL(filePath: hold + "/disk-copied"))
-                _ = try await apus("vm convert-disks logged thick --detach", at: "n2", stage)
+                _ = try await apus("vm convert-disks logged thick --detach", at: worker.name.rawValue, stage)
                 try await browser.click(.button, "Cancel")
                 try await browser.see(row: "Converting disks of logged", "canceled by anna")
                 try await delete([name], stage)

@@ -94,13 +94,13 @@ extension MigrationTests {
                 // A port with no device behind it is for one that may come.
                 let port = word.firstMatch(of: /"pcie-root-port","id":"([^"]*)"/)?.1
                 let isFree = port.map { port in !all.contains { $0.contains("\"bus\":\"\(port)\"") } } == true
-                let newDevices = ["panic=pause", "agent", "channels", "pvpanic", "i6300esb", ".disable_s", "balloon"]
+                let newDevices = ["panic=pause", "agent", "channels", "pvpanic", "i6300esb", ".disable_s", "balloon", "vmgenid"]
                 let isNew = isFree || newDevices.contains { word.contains($0) }
                 let older = word.replacing(/,"(num-queues|rx_queue_size|queue_reset)":\w+/, with: "")
                 // The option's name goes with it.
                 if isNew { words.removeLast() } else { words.append(older) }
             }
-            #expect(words.count == all.count - 42)
+            #expect(words.count == all.count - 44)
             let starting = """
                 cd "$0" && umask 077
                 setsid \(LabNode.commonUser) "$@" </dev/null >/dev/null 2>&1 &

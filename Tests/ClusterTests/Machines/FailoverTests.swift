@@ -166,6 +166,9 @@ struct FailoverTests {
         let bootsThere = try machine.bootCount(on: holder)
         #expect(bootsThere == 0, "its guest was booted anew")
         try await node.restore(.storage)
+        // The request fails until the node has a new session.
+        let hasReconnected = try await eventually(within: 60) { (try? await machine.client(blind).disks())?.isEmpty == false }
+        #expect(hasReconnected)
         try await machine.stage.settle()
         #expect(try await machine.settle().node == holder)
         try await checkJournal(machine)

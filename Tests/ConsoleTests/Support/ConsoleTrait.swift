@@ -72,6 +72,8 @@ extension Lab {
         try await check(switches, "ip link add desk master cluster type veth peer name desk0 netns \(process)")
         try await check(switches, "ip link set desk up")
         try await check(client, "ip addr add \(address)/24 dev desk0")
+        // Chromium aborts its requests when an address appears, and a link-local address appears after about two seconds.
+        try await check(client, "ip link set desk0 addrgenmode none")
         try await check(client, "ip link set desk0 up")
     }
 }
