@@ -25,6 +25,7 @@
 /// - 18: the lean PCI layout, pause limits for drains, moves of stopped VMs
 /// - 19: failovers that await a commit, stale replicas, VM generation IDs, application-consistent points, scheduled rehearsals
 /// - 20: volumes on local disks and on Ceph
+/// - 21: disk buses, adapter models, network boot, templates, hot-add, warm imports
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
@@ -50,6 +51,8 @@ extension ClusterState {
     public static let recoveryLevel = 19
     /// From here on volumes can be on local disks and on Ceph.
     public static let backendLevel = 20
+    /// From here on VMs can have devices other than virtio, grow while they run, and be templates.
+    public static let hardwareLevel = 21
     /// How many extents a volume of this cluster can hold.
     public var extentLimit: Int { hasLevel(Self.volumeLevel) ? VolumeLimits.extentCount : VolumeLimits.legacyExtentCount }
     /// How long, in milliseconds, a new cluster writes nothing in clear to the witness although not all nodes have said what they understand.
