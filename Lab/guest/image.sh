@@ -1,8 +1,9 @@
 #!/bin/bash
-# image.sh OUT_IMAGE [--size MiB] [--signed] [WORD...] - writes a raw disk image that boots the guest, from BIOS and from UEFI.
+# image.sh OUT_IMAGE [--size MiB] [--signed] [--drivers SET] [WORD...] - writes a raw disk image that boots the guest, from BIOS and from UEFI.
 #
 # WORDs are added to the kernel command line, for instance apus.journal=10 apus.dirty=200:50. --size is 64 or more (default 64).
 # With --signed Secure Boot lets it start from UEFI: the loaders are Debian's (shim, GRUB), and are downloaded, not installed.
+# build.sh lists the values of --drivers.
 #
 #   0       master boot record, with the partition table
 #   1 MiB   journal area, 16 MiB, zero (partition 2, type DA "non-FS data")
@@ -17,10 +18,11 @@ out=$1; shift
 # As LabGuest.commandLine(options:) has it: without what an emulated guest spends a third of its start on.
 # Without no_timer_check, the kernel can panic if a busy host delays its first timer interrupts.
 always='console=ttyS0 quiet cryptomgr.notests mitigations=off init_on_alloc=0 no_timer_check'
-size=64 signed= words=
+size=64 drivers=virtio signed= words=
 while [ $# -gt 0 ]; do
   case $1 in
     --size) [[ ${2:-} =~ ^[0-9]{1,6}$ ]] || die "--size takes a number of MiB"; size=$((10#$2)); shift 2 ;;
+    --drivers) [ $# -ge 2 ] || die "--drivers takes a value; see build.sh"; drivers=$2; shift 2 ;;
     --signed) signed=1; shift ;;
     # A blank or line break would end the word, or the line of syslinux.cfg.
     *) [[ $1 =~ ^[[:graph:]]+$ ]] || die "\"$1\" is no word for a kernel command line"; words+=" $1"; shift ;;
@@ -34,7 +36,7 @@ done
 efi=/usr/lib/SYSLINUX.EFI/efi64/syslinux.efi ldlinux=/usr/lib/syslinux/modules/efi64/ldlinux.e64
 [ -e $efi ] && [ -e $ldlinux ] || die "$efi is missing; run \`make setup\`"
 
-guest=$("$here/build.sh")
+guest=$("$here/build.sh" --drivers "$drivers")
 # signed_loaders - prints the folder with Debian's signed loaders.
 signed_loaders() {
   local cache=${APUS_LAB_CACHE:-/var/cache/apus-lab} tmp

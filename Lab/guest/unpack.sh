@@ -1,12 +1,12 @@
 #!/bin/bash
-# unpack.sh - unpacks the lab guest for a direct kernel boot, and prints the cached directory with vmlinux and initrd.
+# unpack.sh [--drivers SET] - unpacks the lab guest for a direct kernel boot, and prints the cached directory with vmlinux and initrd.
 #
 # QEMU loads both files into memory and starts the kernel at its PVH entry point. An emulated guest then skips the boot loader's
 # 500 disk reads, the decompression and the module signature checks. Debian packages: binutils lz4 xz-utils, and those of build.sh.
 set -euo pipefail
 umask 022
 die() { echo "Lab/guest/unpack.sh: $*" >&2; exit 1; }
-guest=$("$(dirname "$(realpath "$0")")/build.sh")
+guest=$("$(dirname "$(realpath "$0")")/build.sh" "$@")
 unpacked=$guest/unpacked-$(sha256sum <"$0" | cut -c 1-8)
 
 # Two labs may start at once.

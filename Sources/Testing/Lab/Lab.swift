@@ -77,7 +77,9 @@ public struct Lab: Sendable {
     }
 
     /// The guest for the lab's machines; built first if need be.
-    public func guest() async throws(LabError) -> LabGuest { try await LabGuest.build(tools) }
+    public func guest(drivers: LabGuest.Drivers = .virtio) async throws(LabError) -> LabGuest {
+        try await LabGuest.build(tools, drivers: drivers)
+    }
 
     /// A disk image of a Debian that is set up by cloud-init; building it takes minutes, once.
     public func cloudImage() async throws(LabError) -> String {

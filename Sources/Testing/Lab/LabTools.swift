@@ -84,33 +84,47 @@ public struct LabTools: Hashable, Sendable, Codable {
 
 /// The guest that runs in the lab's machines, made from Debian's packages and kept in `/var/cache/apus-lab`.
 public struct LabGuest: Hashable, Sendable {
+    /// The device drivers of the guest.
+    public enum Drivers: String, Hashable, Sendable {
+        /// Only virtio-blk and virtio-net. This guest boots fastest.
+        case virtio
+        /// SATA, IDE, PVSCSI, e1000, e1000e and vmxnet3. The guest has no guest agent.
+        case withoutVirtio = "without-virtio"
+        /// Both sets, and virtio-scsi.
+        case all
+
+        fileprivate var arguments: [String] { ["--drivers", rawValue] }
+    }
+
     public var kernel: String
     public var initrd: String
     private var scripts: String
+    private var drivers: Drivers
 
     /// Where `makeImage` leaves room for the journal, and where the guest writes it unless told otherwise.
     public static let journalOffset: UInt64 = 1 << 20
     public static let journalByteCount: UInt64 = 16 << 20
 
     /// Builds the guest unless that has been done. The first time takes some seconds and a network.
-    public static func build(_ tools: LabTools) async throws(LabError) -> LabGuest {
-        let output = try await Command.check([tools.scripts + "/guest/build.sh"], seconds: 400)
+    public static func build(_ tools: LabTools, drivers: Drivers = .virtio) async throws(LabError) -> LabGuest {
+        let output = try await Command.check([tools.scripts + "/guest/build.sh"] + drivers.arguments, seconds: 400)
         let folder = output.trimmingCharacters(in: .whitespacesAndNewlines)
-        return LabGuest(kernel: folder + "/vmlinuz", initrd: folder + "/initrd.zst", scripts: tools.scripts)
+        return LabGuest(kernel: folder + "/vmlinuz", initrd: folder + "/initrd.zst", scripts: tools.scripts, drivers: drivers)
     }
 
     /// Writes a raw disk image that boots the guest from BIOS and from UEFI.
     ///
     /// - Parameter options: Words for the guest, for instance `apus.journal=10`, `apus.dirty=200:50`.
     public func makeImage(at path: String, sizeMiB: Int = 64, options: [String] = []) async throws(LabError) {
-        try await Command.check([scripts + "/guest/image.sh", path, "--size", String(sizeMiB)] + options, seconds: 60)
+        let command = [scripts + "/guest/image.sh", path, "--size", String(sizeMiB)]
+        try await Command.check(command + drivers.arguments + options, seconds: 60)
     }
 
     /// Returns firmware that boots the unpacked kernel directly. In an emulated guest, this takes about half the CPU time of a disk boot.
     ///
     /// - Parameter options: Kernel options for the guest, for example `apus.journal=10`.
     public func directBoot(options: [String] = []) async throws(LabError) -> Firmware {
-        let output = try await Command.check([scripts + "/guest/unpack.sh"], seconds: 120)
+        let output = try await Command.check([scripts + "/guest/unpack.sh"] + drivers.arguments, seconds: 120)
         let folder = output.trimmingCharacters(in: .whitespacesAndNewlines)
         // Tests need neither kernel hardening nor tracing. A busy host must not make the guest switch to a slower clock source.
         let shortcuts = [
