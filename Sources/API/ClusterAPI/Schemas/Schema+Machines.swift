@@ -73,11 +73,14 @@ extension GuestSystem: Described {}
 extension SecureBootKeys: Described {}
 extension GuestClock: Described {}
 extension PCITopology: Described {}
+extension DiskBus: Described {}
+extension AdapterModel: Described {}
 extension CrashPolicy: Described {}
 
 extension VMDisk: Described {
     public static var notes: [String: Note] {
         [
+            "bus": "Bus of the disk. Absent for virtio. A change takes effect at the next start.",
             "iopsLimit": .init(.integer(minimum: 10), "Maximum reads and writes per second. Absent for no limit."),
             "bytesPerSecondLimit": "Maximum bandwidth of reads and writes together, a multiple of 1 MiB/s. Absent for no limit.",
             "byteCount": "A multiple of 1 MiB. For a new disk with a source image, 0 selects the size of the image.",
@@ -93,6 +96,7 @@ extension VMInterface: Described {
             "port": "Device slot of the network adapter, if it differs from the position in the list.",
             "bridge": "Bridge on the node. Empty if network is set.", "network": "Name of a VM network of the cluster.",
             "vlans": "Tagged VLANs that the guest receives in addition to the network, for example 20, 30-39.",
+            "model": "Model of the adapter. Absent for virtio. A change takes effect at the next start.",
             "queues": .init(.integer(minimum: 1), "Number of queue pairs (multiqueue). Absent for one."),
             "bitsPerSecondLimit": "Maximum rate in each direction, a multiple of 1,000,000. Absent for no limit.",
             "hasMACFilter": "If true, frames that the guest sends from a MAC address other than its own are dropped.",

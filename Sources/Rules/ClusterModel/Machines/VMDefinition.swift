@@ -143,7 +143,10 @@ public struct VMDisk: Hashable, Sendable, Codable {
     public var iopsLimit: Int?
     /// The maximum bandwidth of reads and writes together, a multiple of 1 MiB/s; nil for no limit. From level 14 on.
     public var bytesPerSecondLimit: UInt64?
-    public init(name: String, byteCount: UInt64, port: Int? = nil, isThin: Bool? = nil) {
+    /// The disk's bus; nil for virtio. From level 21 on.
+    public var bus: DiskBus?
+    public init(name: String, byteCount: UInt64, port: Int? = nil, isThin: Bool? = nil, bus: DiskBus? = nil) {
+        self.bus = bus
         self.name = name
         self.byteCount = byteCount
         self.port = port
@@ -181,6 +184,8 @@ public struct VMInterface: Hashable, Sendable, Codable {
     public var queues: Int?
     /// The maximum rate in each direction, a multiple of 1 Mbit/s; nil for no limit. From level 14 on.
     public var bitsPerSecondLimit: UInt64?
+    /// The adapter's model; nil for virtio. From level 21 on.
+    public var model: AdapterModel?
     public init(
         name: String, mac: MACAddress, bridge: String, port: Int? = nil, hasMACFilter: Bool? = nil, addresses: [IPNetwork]? = nil
     ) {
