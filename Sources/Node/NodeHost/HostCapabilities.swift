@@ -39,6 +39,10 @@ package struct HostCapabilities: Sendable {
             return "\(node) lacks CPU features that \(definition.name) uses: \(abbreviatedList(missing)). To use only features that all "
                 + "nodes share, run `apus vm set \(definition.name) cpu=best`."
         }
+        if CPUGeneration.named(definition.cpuModel) != nil, !status.facts.cpuModels.contains(definition.cpuModel) {
+            return "\(node) does not support the CPU model \(definition.cpuModel) of \(definition.name). To use a model that all nodes "
+                + "support, run `apus vm set \(definition.name) cpu=best`."
+        }
         if let needed = definition.addressBits, let bits = cpu.addressBits, bits < needed {
             return "\(node) has \(bits) physical address bits, and the memory of \(definition.name) needs \(needed)."
         }

@@ -59,8 +59,12 @@ struct CPUPlacementTests {
     func bestFitsEveryNode(seed: UInt64) {
         var random = SeededGenerator(seed: seed)
         let optional = CPUFeatureCatalog.all.union(ProcessorLevel.v4.features).sorted()
-        let nodes = (1...3).map { number in
-            Self.node(number, ProcessorLevel.v2.features + optional.filter { _ in Int.random(in: 0..<40, using: &random) != 0 })
+        let nodes = (1...3).map { number -> NodeFacts in
+            let features = ProcessorLevel.v2.features + optional.filter { _ in Int.random(in: 0..<40, using: &random) != 0 }
+            let level = ProcessorLevel(features: features) ?? .v2
+            var node = Self.node(number, features)
+            node.cpuModels += CPUGeneration.all.filter { $0.level <= level && Bool.random(using: &random) }.map(\.model)
+            return node
         }
         let limit = seed.isMultiple(of: 2) ? 64 : 256
         let before = Self.best(again: Self.definition(), on: [nodes[0]], limit: limit)
@@ -68,6 +72,39 @@ struct CPUPlacementTests {
         #expect(nodes.allSatisfy { $0.cpuObstacle(for: after) == nil })
         #expect(after.cpuFeatures?.count ?? 0 <= limit && Set(after.cpuFeatures ?? []).count == after.cpuFeatures?.count)
         #expect(Self.best(again: after, on: nodes, limit: limit) == after)
+    }
+
+    @Test("cpu=best builds on the newest common model, and a node without that model causes a warning")
+    func namedModel() throws {
+        var (new, old) = (Self.node(1), Self.node(2))
+        new.cpuModels += ["Haswell-v2", "Skylake-Server-v3", "EPYC-v1"]
+        old.cpuModels += ["Haswell-v2", "EPYC-v1"]
+        let first = Self.best(again: Self.definition(), on: [new])
+        let second = Self.best(again: first, on: [new, old])
+        #expect([first.cpuModel, second.cpuModel] == ["Skylake-Server-v3", "Haswell-v2"])
+        #expect(Set(second.requiredCPUFeatures).isSuperset(of: ["avx512f", "avx512vl", "avx512vnni"]), "An older model costs no feature.")
+
+        var state = ClusterState()
+        state.machines[first.name] = Self.machine(first)
+        #expect(state.cpuWarning(about: new) == nil)
+        let warning = try #require(state.cpuWarning(about: old))
+        #expect(warning.hasPrefix("n2 cannot run web: it does not support the CPU model Skylake-Server-v3."))
+
+        old.cpuVendor = "AuthenticAMD"
+        #expect(Self.best(again: first, on: [new, old]).cpuModel == "x86-64-v4")
+    }
+
+    @Test("cpu=best selects AMX only if every node provides its CPUID leaves")
+    func amx() {
+        let reported = Self.newer + ["xsavec", "xfd", "amx-tile", "amx-int8"]
+        let updated = Self.node(1, CPUFeatureCatalog.offered(withQEMUFeatures: reported))
+        let outdated = Self.node(2, reported)
+        let existing = Self.definition(cpu: "x86-64-v4", features: ["xsaveopt", "xsavec", "xfd", "amx-tile", "amx-int8"])
+        let complete = Self.best(again: existing, on: [updated])
+        let results = [complete, Self.best(again: existing, on: [updated, outdated])]
+        let selected: [[String]] = results.map { $0.requiredCPUFeatures.filter { $0.hasPrefix("amx-") }.sorted() }
+        #expect(selected == [["amx-int8", "amx-leaves", "amx-tile"], []])
+        #expect(outdated.missingFeatures(for: complete) == ["amx-leaves"])
     }
 
     @Test("An emulating node gets a VM only when no KVM node has capacity")

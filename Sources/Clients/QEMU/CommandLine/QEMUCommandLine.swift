@@ -225,7 +225,7 @@ private struct Builder {
     /// The argument of `-cpu`.
     private var cpu: String {
         let model = ProcessorLevel(cpuModel: definition.cpuModel) == nil ? definition.cpuModel : "qemu64"
-        var options = [keyvalText(model)] + definition.requiredCPUFeatures.map { "+" + $0 }
+        var options = [keyvalText(model)] + definition.requiredCPUFeatures.map(Self.cpuOption)
         if host.acceleration == .kvm {
             if layout >= .paravirtual { options += Self.paravirtualFeatures.map { "+" + $0 } }
             if definition.guest == .windows { options += Self.hyperVFeatures(layout) }
@@ -233,6 +233,11 @@ private struct Builder {
         if let bits = definition.addressBits { options.append("phys-bits=\(bits)") }
         // `enforce`: a host that lacks a feature of the model refuses, instead of quietly building another processor.
         return (options + ["enforce"]).joined(separator: ",")
+    }
+
+    /// The option of `-cpu` that enables a feature. AMX needs the leaves 0x1D and 0x1E, and 0x20 is the highest leaf of Sapphire Rapids.
+    private static func cpuOption(for feature: String) -> String {
+        feature == CPUFeatureCatalog.amxLeaves ? "min-level=0x20" : "+" + feature
     }
 
     /// The features of KVM that QEMU does not enable by default. They do not depend on the host's CPU, and Linux has all of them since 5.10.

@@ -138,6 +138,8 @@ public final class Hypervisor: Sendable {
         let key = try QEMUFactsCache.key(program: host.program, user: host.user)
         if var facts = cached?.facts, cached?.key == key, facts.acceleration == acceleration {
             facts.evidence = evidence
+            // An older version of Apus may have written the cache.
+            facts.cpuFeatures = CPUFeatureCatalog.offered(withQEMUFeatures: facts.cpuFeatures)
             return facts
         }
         let facts = try await QEMUFacts.query(program: host.program, user: host.user, acceleration: acceleration, evidence: evidence)

@@ -46,7 +46,7 @@ public struct QEMUFacts: Hashable, Sendable, Codable {
         let answers = try await ask(program: program, user: user, acceleration: acceleration)
         return QEMUFacts(
             version: answers.version, acceleration: acceleration, evidence: evidence, machineTypes: answers.machineTypes,
-            cpuModels: answers.cpuModels + answers.levels, cpuFeatures: answers.cpuFeatures,
+            cpuModels: answers.cpuModels + answers.levels, cpuFeatures: CPUFeatureCatalog.offered(withQEMUFeatures: answers.cpuFeatures),
             deprecatedMachineTypes: answers.deprecatedMachineTypes, kernelNetworkFeatures: answers.kernelNetworkFeatures)
     }
 

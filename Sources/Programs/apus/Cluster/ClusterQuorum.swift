@@ -221,7 +221,7 @@ enum ClusterText {
                     ("Cluster", report.cluster), ("Quorum", state(report)), ("Protection", report.protection.map(ProtectionText.verdict)),
                     ("Votes", votes(report)), ("Tolerance", report.tolerance), ("Capacity", report.shortages.map(room)),
                     ("Configuration", report.configuration),
-                    ("CPU", processor.map { "\($0.level.name)\(features), on every node" }),
+                    ("CPU", processor.map { "\($0.generation?.model ?? $0.level.name)\(features), on every node" }),
                 ]), "", self.nodes(report),
             ].joined(separator: "\n") + warnings(report) + (report.isOpen ? "" : "\n\nSee troubleshooting.md: The cluster has no quorum.")
     }

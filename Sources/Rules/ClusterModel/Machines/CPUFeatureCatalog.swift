@@ -8,8 +8,22 @@ public enum CPUFeatureCatalog {
         var names: [String]
     }
 
+    /// A feature of Apus, not of QEMU: the CPUID leaves that describe the AMX tiles. QEMU omits them on models before Sapphire Rapids.
+    ///
+    /// As a feature, it is stored with the VM, and the VM cannot move to a node whose version of Apus does not provide the leaves.
+    public static let amxLeaves = "amx-leaves"
+
+    /// The features that a node offers if its QEMU reports `reported`, sorted.
+    public static func offered(withQEMUFeatures reported: [String]) -> [String] {
+        var features = Set(reported)
+        if features.contains("amx-tile") { features.insert(amxLeaves) }
+        return features.sorted()
+    }
+
+    private static let avx512 = ["avx512f", "avx512bw", "avx512cd", "avx512dq", "avx512vl"]
+
     /// The most important features come first, and prerequisites come before the features that need them.
-    private static let groups = [
+    private static let groups: [Group] = [
         // Encryption, and mitigations of side channels.
         Group(names: [
             "aes", "pclmulqdq", "pcid", "spec-ctrl", "stibp", "ssbd", "ibpb", "amd-stibp", "amd-ssbd", "virt-ssbd", "amd-no-ssb",
@@ -33,13 +47,14 @@ public enum CPUFeatureCatalog {
         Group(prerequisites: ["xsavec"], names: ["xsaves", "xfd"]),
         Group(prerequisites: ["avx"], names: ["f16c", "fma", "avx2", "vaes", "vpclmulqdq"]),
         Group(prerequisites: ["avx2"], names: ["avx-vnni", "avx-vnni-int8", "avx-vnni-int16", "avx-ifma", "avx-ne-convert"]),
+        Group(prerequisites: ["avx2"] + avx512, names: avx512),
         Group(
             prerequisites: ["avx512f"],
             names: [
                 "avx512ifma", "avx512vbmi", "avx512vbmi2", "avx512vnni", "avx512bitalg", "avx512-vpopcntdq", "avx512-bf16", "avx512-fp16",
                 "avx512-vp2intersect",
             ]),
-        Group(prerequisites: ["xfd"], names: ["amx-tile"]),
+        Group(prerequisites: ["xfd", amxLeaves, "amx-tile"], names: [amxLeaves, "amx-tile"]),
         Group(prerequisites: ["amx-tile"], names: ["amx-bf16", "amx-int8", "amx-fp16", "amx-complex"]),
         // Other instructions.
         Group(names: [

@@ -1,13 +1,18 @@
 /// The best CPU that every node can give to a VM: the meaning of `cpu: best`.
 public struct CommonProcessor: Hashable, Sendable {
     public var level: ProcessorLevel
-    /// The features of ``CPUFeatureCatalog`` that all nodes share beyond the level.
+    /// The newest named model that all nodes support; nil if there is none, for example with Intel and AMD nodes.
+    public var generation: CPUGeneration?
+    /// The features of ``CPUFeatureCatalog`` that all nodes share beyond the level of ``model``.
     public var features: [String]
+
+    /// The value for ``VMDefinition/cpuModel``.
+    public var model: String { generation?.model ?? level.cpuModel }
 
     /// - Parameter nodes: Every node of the cluster; nil for a node that did not respond.
     public init(of nodes: [NodeFacts?]) {
         // An emulated CPU gains nothing from further features, and nothing is known about a node that did not respond.
-        guard nodes.allSatisfy({ $0?.acceleration == .kvm }) else {
+        guard !nodes.isEmpty, nodes.allSatisfy({ $0?.acceleration == .kvm }) else {
             (level, features) = (.v2, [])
             return
         }
@@ -18,7 +23,10 @@ public struct CommonProcessor: Hashable, Sendable {
         level = ProcessorLevel(features: shared) ?? .v2
         // A part of AVX-512 is of no use.
         if level < .v4 { shared.remove("avx512f") }
-        let implied = level.features
+        let newest = CPUGeneration.all.first { candidate in nodes.allSatisfy { candidate.isSupported(by: $0) } }
+        generation = newest
+        var implied = level.features
+        if let newest { implied = newest.level.features }
         features = CPUFeatureCatalog.usable(among: shared).filter { !implied.contains($0) }
     }
 }
@@ -38,13 +46,14 @@ extension VMDefinition {
     public func resolvingCPU(on nodes: [NodeFacts?], inherited: [String], limit: Int) -> VMDefinition {
         var resolved = self
         let best = cpuModel == ProcessorLevel.bestModel ? CommonProcessor(of: nodes) : nil
-        if let best { resolved.cpuModel = best.level.cpuModel }
+        if let best { resolved.cpuModel = best.model }
         let offers = nodes.compactMap { $0?.cpuFeatures }.map(Set.init)
         var features = (cpuFeatures ?? []).filter { feature in
             !inherited.contains(feature) || !CPUFeatureCatalog.all.contains(feature) || offers.allSatisfy { $0.contains(feature) }
         }
         // A lower level takes away prerequisites, for instance AVX-512 itself.
-        if let level = ProcessorLevel.allCases.first(where: { $0.cpuModel == resolved.cpuModel }) {
+        let genericLevel = ProcessorLevel.allCases.first { $0.cpuModel == resolved.cpuModel }
+        if let level = genericLevel ?? CPUGeneration.named(resolved.cpuModel)?.level {
             let usable = CPUFeatureCatalog.usable(among: Set(level.features + features + (best?.features ?? [])))
             features.removeAll { inherited.contains($0) && CPUFeatureCatalog.all.contains($0) && !usable.contains($0) }
         }
