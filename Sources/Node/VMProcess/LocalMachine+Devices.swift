@@ -33,8 +33,8 @@ extension LocalMachine {
             return MachineDevice(interface: index, of: definition, tap: tap, adapters)
         }
         let wanted = Set((disks + interfaces).map(\.id))
-        try await unplug(there.filter { MachineDevice.isPluggable($0) && !wanted.contains($0) })
-        for device in disks + interfaces where !there.contains(device.id) { try await plug(device) }
+        try await unplug(Set(there.map(MachineDevice.owner)).filter { MachineDevice.isPluggable($0) && !wanted.contains($0) })
+        for device in disks + interfaces where !there.contains(device.id) { try await plug(device, among: there) }
         try await applyDiskLimits(of: definition)
         let nodes = try await monitor.execute(.queryNamedBlockNodes)
         for (device, disk) in zip(disks, definition.disks) {
@@ -55,7 +55,7 @@ extension LocalMachine {
     /// Sets or removes the limits of every disk.
     func applyDiskLimits(of definition: VMDefinition) async throws {
         for (disk, port) in zip(definition.disks, definition.diskPorts) {
-            let device = "\(Self.devices)/\(MachineDevice.diskID(port))"
+            let device = "\(Self.devices)/\(MachineDevice.diskID(port))" + (disk.effectiveBus == .virtio ? "/virtio-backend" : "")
             try await monitor.execute(.throttle(device: device, iops: disk.iopsLimit, bytesPerSecond: disk.bytesPerSecondLimit))
         }
     }
@@ -67,16 +67,30 @@ extension LocalMachine {
         for id in ids.sorted() {
             let end = ContinuousClock.now + Self.patience
             var asked: ContinuousClock.Instant?
-            while try await monitor.execute(.qomList(Self.devices)).contains(where: { $0.name == id }) {
+            while let device = try await removableDevice(for: id) {
                 guard ContinuousClock.now < end else { throw DeviceHeld(device: id) }
                 if asked.map({ ContinuousClock.now - $0 > .seconds(5) }) ?? true {
-                    try await ask(toLetGoOf: id, isFirst: asked == nil)
+                    try await ask(toLetGoOf: device, isFirst: asked == nil)
                     asked = .now
                 }
                 try await Task.sleep(for: .milliseconds(50))
             }
             try await removeFreedBackends(of: id)
         }
+    }
+
+    /// The device to remove for a disk or adapter; nil if it is gone.
+    ///
+    /// A SCSI disk is removed with its controller, because QEMU would remove the disk alone without asking the guest.
+    private func removableDevice(for id: String) async throws -> String? {
+        let present = Set(try await monitor.execute(.qomList(Self.devices)).map(\.name))
+        return [MachineDevice.controllerID(of: id), id].first { present.contains($0) }
+    }
+
+    /// Throws if saving the device state would crash QEMU. Call it after the guest has stopped.
+    package func requireSavableDevices() async throws {
+        guard let reason = machine.definition.failedRequestObstacle else { return }
+        if try await monitor.execute(.queryBlock).contains(where: { $0.hasFailed }) { throw UnsavableDevices(description: reason) }
     }
 
     /// QEMU lets go of what stands behind a device a moment after the device is gone: its memory has to be out of all processors' sight first.
@@ -97,12 +111,15 @@ extension LocalMachine {
         }
     }
 
-    private func plug(_ device: MachineDevice) async throws {
+    private func plug(_ device: MachineDevice, among present: Set<String>) async throws {
         // What an attempt left that broke off.
         try await removeBackends(of: device.id)
         do {
             for options in device.blockNodeOptions { try await monitor.execute(.blockdevAdd(Self.members(options))) }
             if let options = device.networkOptions { try await monitor.execute(.netdevAdd(Self.members(options))) }
+            if let controller = device.controllerOptions, !present.contains(controller.id) {
+                try await monitor.execute(.deviceAdd(Self.members(controller.json)))
+            }
             try await monitor.execute(.deviceAdd(Self.members(device.deviceOptions)))
         } catch {
             // The first error says more than what comes of taking it back.
@@ -155,4 +172,9 @@ package struct DeviceHeld: Error, CustomStringConvertible {
         "The guest did not release \(device). The device may be in use, or the guest may still be booting. "
             + "Unmount it in the guest and try again."
     }
+}
+
+/// The device state of a VM cannot be migrated or saved now.
+struct UnsavableDevices: Error, CustomStringConvertible {
+    var description: String
 }

@@ -8,6 +8,7 @@ public struct MachineDevice: Hashable, Sendable {
     let network: OptionValue?
     let device: OptionValue
     let place: PCILayout.Place?
+    var controller: DiskConnection.Controller?
 
     /// For `blockdev-add`, in this order; JSON.
     public var blockNodeOptions: [String] { blockNodes.map(\.json) }
@@ -43,6 +44,12 @@ extension MachineDevice {
             "driver": "virtio-blk-pci", "id": .text(id), "drive": .text(id), "serial": .text(definition.disks[index].name),
             "bootindex": .number(Self.bootIndex(of: .disk(index), in: definition)), "werror": "stop", "rerror": "stop",
         ]
+        if let connection = DiskConnection(disk: index, of: definition) {
+            self.device = connection.attaching(device)
+            place = nil
+            controller = connection.controller
+            return
+        }
         // QEMU's default is one queue per vCPU. With 16 disks and 240 vCPUs that would use up KVM's 4,096 interrupt routes.
         self.device = layout >= .paravirtual ? device.adding("num-queues", .number(UInt64(clamping: min(definition.vcpus, 16)))) : device
         place = PCILayout(definition).disk(port)
@@ -54,7 +61,7 @@ extension MachineDevice {
     public init(interface index: Int, of definition: VMDefinition, tap: String, _ settings: AdapterSettings) {
         var end: OptionValue = [
             "type": "tap", "ifname": .text(tap), "script": "no", "downscript": "no", "vnet_hdr": true,
-            "vhost": .flag(settings.usesVhostNet),
+            "vhost": .flag(settings.usesVhostNet && definition.interfaces[index].effectiveModel == .virtio),
         ]
         let queues = UInt64(clamping: definition.interfaces[index].queues ?? 1)
         if queues > 1 { end = end.adding("queues", .number(queues)) }
@@ -74,6 +81,12 @@ extension MachineDevice {
             "driver": "virtio-net-pci", "id": .text(id), "netdev": .text("tap\(port)"),
             "mac": .text(definition.interfaces[index].mac.description), "romfile": "", "ctrl_vlan": false,
         ]
+        let model = definition.interfaces[index].effectiveModel
+        guard model == .virtio else {
+            self.device = device.without("ctrl_vlan").without("driver").inserting("driver", .text(model.rawValue), at: 0)
+            place = PCILayout(definition).interface(port).emulated
+            return
+        }
         // vhost-net lacks queue reset before Linux 6.3, and a guest that uses it could not migrate to such a host.
         if settings.layout >= .paravirtual { device = device.adding("rx_queue_size", 1_024).adding("queue_reset", false) }
         // One interrupt per queue, one for the control queue and one for configuration changes.
@@ -89,7 +102,7 @@ extension MachineDevice {
         id = Self.cdromID(index)
         blockNodes = medium?.blockNodes(node: id, secretID: nil, isReadOnly: true) ?? []
         network = nil
-        let (bus, unit) = PCILayout(definition).cdrom(index)
+        let (bus, unit) = PCILayout(definition).cdrom(definition.ports(on: .ide).count + index)
         var device: OptionValue = [
             "driver": "ide-cd", "id": .text(id), "bus": .text(bus), "unit": .number(unit),
             "bootindex": .number(Self.bootIndex(of: .cdrom(index), in: definition)),

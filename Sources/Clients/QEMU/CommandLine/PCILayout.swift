@@ -31,6 +31,9 @@ enum PCILayout {
         /// Whether to disable the legacy virtio interface. QEMU disables it by default only behind a root port.
         var disablesLegacyVirtio = false
 
+        /// The same address for a device that is not a virtio device.
+        var emulated: Place { Place(bus: bus, address: address, rootPort: rootPort) }
+
         /// The options of a device at this address.
         func attaching(_ device: OptionValue) -> OptionValue {
             let device = disablesLegacyVirtio ? device.adding("disable-legacy", "on") : device
@@ -67,6 +70,14 @@ enum PCILayout {
         switch self {
         case .q35, .q35Bridge: ("ide.\(index)", 0)
         case .i440FX: ("ide.\(index / 2)", UInt64(index % 2))
+        }
+    }
+
+    /// One of the three controllers for SATA disks. On i440FX, they take the last free functions of the chipset's slot.
+    func ahci(_ index: Int) -> Place {
+        switch self {
+        case .q35, .q35Bridge: Place(bus: "pcie.0", address: Self.hexadecimal(0x10 + index))
+        case .i440FX: Place(bus: "pci.0", address: "0x1." + Self.hexadecimal(5 + index))
         }
     }
 

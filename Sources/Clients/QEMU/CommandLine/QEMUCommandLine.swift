@@ -140,6 +140,7 @@ private struct Builder {
     private(set) var secrets: [String: String] = [:]
     private(set) var tpm: MachineTPM?
     private var ports: Set<OptionValue> = []
+    private var controllers: Set<String> = []
 
     init(_ definition: VMDefinition, _ layout: HardwareLayout, _ host: MachineHostSettings) throws(CommandLineError) {
         self.definition = definition
@@ -364,11 +365,16 @@ private struct Builder {
 
     static let seedFile = "seed.iso"
 
-    /// A disk, because the kernels of many cloud images have no driver for CD-ROM drives.
+    /// A disk, because the kernels of many cloud images have no driver for CD-ROM drives. A guest that may lack virtio gets a CD-ROM.
     private mutating func addSeed() {
         let path = host.folder.file(Self.seedFile)
         add(blockNode: ["driver": "file", "node-name": "seed-file", "filename": .text(path), "read-only": true])
         add(blockNode: ["driver": "raw", "node-name": "seed", "file": "seed-file", "read-only": true])
+        if definition.hasEmulatedDisks {
+            let (bus, unit) = places.cdrom(definition.ports(on: .ide).count + (definition.cdroms ?? []).count)
+            let drive: OptionValue = ["driver": "ide-cd", "id": "seed", "drive": "seed", "bus": .text(bus), "unit": .number(unit)]
+            return add("-device", drive.json)
+        }
         add(device: ["driver": "virtio-blk-pci", "id": "seed", "drive": "seed", "serial": "seed"], at: places.seed)
     }
 
@@ -376,6 +382,9 @@ private struct Builder {
         for options in device.blockNodes { add(blockNode: options) }
         if let network = device.network { add("-netdev", network.json) }
         if let port = device.place?.rootPort { add(port: port) }
+        if let controller = device.controller, controllers.insert(controller.id).inserted {
+            add(device: controller.device, at: controller.place)
+        }
         add("-device", device.startOptions)
     }
 

@@ -21,11 +21,11 @@ extension QMPCommands {
 }
 
 extension QMPCommand where Self == QMPCommands.BlockSetIOThrottle {
-    /// Sets the limits of a virtio disk for reads and writes together. nil removes a limit.
+    /// Sets the limits of a disk for reads and writes together. nil removes a limit.
     public static func throttle(device path: String, iops: Int?, bytesPerSecond: UInt64?) -> Self {
         let unlimited = QMPValue.integer(0)
         return Self(arguments: [
-            "id": .string(path + "/virtio-backend"), "iops": .integer(Int64(iops ?? 0)), "bps": .unsigned(bytesPerSecond ?? 0),
+            "id": .string(path), "iops": .integer(Int64(iops ?? 0)), "bps": .unsigned(bytesPerSecond ?? 0),
             "iops_rd": unlimited, "iops_wr": unlimited, "bps_rd": unlimited, "bps_wr": unlimited,
         ])
     }

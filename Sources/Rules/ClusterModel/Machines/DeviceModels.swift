@@ -70,6 +70,15 @@ extension VMDefinition {
     /// The ports of the disks on a bus, in ascending order.
     public func ports(on bus: DiskBus) -> [Int] { zip(disks, diskPorts).filter { $0.0.effectiveBus == bus }.map(\.1).sorted() }
 
+    /// Why the VM cannot be migrated or saved while QEMU holds a failed disk request; nil if it can.
+    ///
+    /// QEMU aborts when it saves a PVSCSI controller that has a pending request (`pvscsi_pre_save`).
+    public var failedRequestObstacle: String? {
+        guard disks.contains(where: { $0.bus == .pvscsi }) else { return nil }
+        return "A disk request of \(name) has failed, and QEMU cannot transfer the pending requests of a PVSCSI controller. "
+            + "Try again when the storage has recovered, or power off the VM and start it on another node."
+    }
+
     /// Converts the buses and models of a request to their stored form, in which virtio is nil.
     public mutating func normalizeDeviceModels() {
         for index in disks.indices where disks[index].bus == .virtio { disks[index].bus = nil }
