@@ -248,6 +248,7 @@ package actor SourceRunner {
             await attempt { try await self.transfer.startPostCopy() }
         case .continueSwitchover:
             await tools.pausePoint.wait(at: "pre-switchover")
+            do { try await local.requireSavableDevices() } catch { return tell(.switchoverRejected("\(error)")) }
             guard rules.maySwitchOver else { return }
             transfer.isToldToSwitchOver = true
             await attempt { try await self.transfer.continueSwitchover() }

@@ -54,6 +54,7 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
     default: reasons.append("\(vm) is not running (\(facts.state.rawValue)). Start it with: apus vm start \(vm)")
     }
     let definition = facts.machine.definition
+    if facts.state == .ioError, let obstacle = definition.failedRequestObstacle { reasons.append(obstacle) }
     let guest = RunningGuest(
         host: facts.source.node, layout: facts.layout?.rawValue, acceleration: facts.acceleration, cpuVendor: facts.source.cpuVendor)
     reasons += refusals(toRun: definition, as: guest, on: facts.destination, named: destination.rawValue)

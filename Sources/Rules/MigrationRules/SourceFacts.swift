@@ -16,6 +16,8 @@ public enum SourceFact: Hashable, Sendable {
     case statistics(TransferStatistics)
     /// QEMU paused the guest and waits before it sends the rest (`pre-switchover`).
     case reachedPreSwitchover
+    /// QEMU cannot send the device state, and still waits in `pre-switchover`.
+    case switchoverRejected(String)
     /// QEMU sends the last memory and the state of the devices (`device`).
     case deviceStateBegun
     /// The source QEMU is done and the destination acknowledged everything (return path).

@@ -160,6 +160,8 @@ public struct SourceMigration: Hashable, Sendable {
             return [.discardDestination, .finish(.lost(reason))]
         case (.guestShutDown, _):
             return abandon(.guestShutDown(order.vm), at: now)
+        case (.switchoverRejected(let reason), _):
+            return abandon(.transfer(reason), at: now)
         case (.guestCrashed(let why), _):
             return abandon(.guestCrashed(order.vm, why), at: now)
         case (.ownershipWritten, .committing):

@@ -70,6 +70,7 @@ struct SiteMemoryTransfer: Sendable {
             }
         }
         control.update { ($0.progress.phase, $0.stoppedAt, $0.deadline) = (.preSwitchover, .now, .now + SiteMoveRules.finalCycleTimeout) }
+        try await local.requireSavableDevices()
     }
 
     /// Sends the rest. Afterwards QEMU's disks are inactive, and it never resumes the guest automatically.

@@ -35,6 +35,7 @@ enum MemoryImages {
         do {
             return try await transferring(vm, "Saving memory", of: local.touchedBytes) { progress in
                 try await local.pause()
+                try await local.requireSavableDevices()
                 let savedAt = vm.clock.wallTime
                 try await whileStopped()
                 guard let stream = try await vm.yielding({ () async throws in try await write(local, to: target, progress) }) else {
