@@ -58,9 +58,12 @@ extension VMDefinition {
         }
         return scalars
             + definition.disks.map { disk in
-                ("disk \(disk.name)", Quantity.text(mebibytes: disk.byteCount >> 20) + (disk.isThin == true ? ", thin" : ""))
+                (
+                    "disk \(disk.name)",
+                    Quantity.text(mebibytes: disk.byteCount >> 20) + (disk.isThin == true ? ", thin" : "") + disk.busSuffix
+                )
             }
-            + definition.interfaces.map { ("network \($0.name)", "\($0.place), \($0.mac)\($0.queuesSuffix), sends from \($0.senders)") }
+            + definition.interfaces.map { ("network \($0.name)", "\($0.place), \($0.mac)\($0.deviceSuffix), sends from \($0.senders)") }
     }
 
     /// A definition for a copy of the machine: another one to its guest, too, with addresses of its own.
@@ -82,9 +85,17 @@ extension VMDefinition {
     }
 }
 
+extension VMDisk {
+    /// `, sata` for a description of the disk; empty for virtio.
+    public var busSuffix: String { bus.map { ", " + $0.rawValue } ?? "" }
+}
+
 extension VMInterface {
-    /// `, 4 queues` for a description of the adapter; empty with one queue.
-    public var queuesSuffix: String { queues.map { ", \($0) queues" } ?? "" }
+    /// `, e1000e` or `, 4 queues` for a description of the adapter; empty for virtio with one queue.
+    public var deviceSuffix: String {
+        if let model { return ", " + model.rawValue }
+        return queues.map { ", \($0) queues" } ?? ""
+    }
 
     /// What its guest may send from, in words.
     public var senders: String {

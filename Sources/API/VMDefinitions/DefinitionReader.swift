@@ -152,12 +152,13 @@ package struct DefinitionReader {
         list(fields, "disks", maximum: DefinitionRules.maximumDisks, noun: "disks").map { index, node in
             let path = "disks[\(index)]"
             let standIn = VMDisk(name: "unreadable-\(index)", byteCount: 1 << 20)
-            guard let fields = self.fields(of: node, path: path, allowed: ["name", "size", "thin", "iops", "bandwidth"]) else {
+            guard let fields = self.fields(of: node, path: path, allowed: ["name", "size", "thin", "iops", "bandwidth", "bus"]) else {
                 return standIn
             }
             let name = required(fields, "name", in: path, hint: "Every disk needs a name. Its extent is named VM/NAME.")
             let isThin = fields["thin"].flatMap { boolean($0, path: path + ".thin") } == true ? true : nil
             var disk = VMDisk(name: name ?? standIn.name, byteCount: 0, isThin: isThin)
+            disk.effectiveBus = fields["bus"].flatMap { bus($0, path: path + ".bus") } ?? .virtio
             disk.iopsLimit = limit(.iops, fields, in: path).map { Int($0) }
             disk.bytesPerSecondLimit = limit(.bandwidth, fields, in: path)
             guard fields["size"] != nil else { return disk }
@@ -212,7 +213,7 @@ package struct DefinitionReader {
             guard
                 let fields = self.fields(
                     of: node, path: path,
-                    allowed: ["name", "mac", "bridge", "network", "vlans", "macFilter", "addresses", "queues", "rate"])
+                    allowed: ["name", "mac", "bridge", "network", "vlans", "macFilter", "addresses", "queues", "rate", "model"])
             else {
                 return interface
             }
@@ -223,6 +224,7 @@ package struct DefinitionReader {
             plug(&interface, fields, path: path)
             if fields["macFilter"].flatMap({ boolean($0, path: path + ".macFilter") }) == false { interface.hasMACFilter = nil }
             interface.addresses = fields["addresses"].flatMap { addresses($0, path: path + ".addresses") }
+            interface.effectiveModel = fields["model"].flatMap { model($0, path: path + ".model") } ?? .virtio
             interface.queues = fields["queues"].flatMap { queues($0, path: path + ".queues") }
             interface.bitsPerSecondLimit = limit(.rate, fields, in: path)
             guard let text = text(fields, "mac", in: path) else { return interface }
@@ -275,6 +277,20 @@ package struct DefinitionReader {
         let clock = GuestClock(rawValue: text.lowercased())
         if clock == nil { note("clock", "\(quoted(text)) is not a valid clock setting. Use utc or local.", line: line(node)) }
         return clock
+    }
+
+    private mutating func bus(_ node: Node, path: String) -> DiskBus? {
+        guard let text = scalar(node, path: path) else { return nil }
+        let bus = DiskBus(anyForm: text)
+        if bus == nil { note(path, DefinitionRules.busProblem(text), line: line(node)) }
+        return bus
+    }
+
+    private mutating func model(_ node: Node, path: String) -> AdapterModel? {
+        guard let text = scalar(node, path: path) else { return nil }
+        let model = AdapterModel(anyForm: text)
+        if model == nil { note(path, DefinitionRules.modelProblem(text), line: line(node)) }
+        return model
     }
 
     private mutating func pciLayout(_ node: Node) -> PCITopology? {

@@ -74,6 +74,7 @@ public enum DefinitionRules {
         diskProblems(definition, mayLackSizes: mayLackSizes, into: &found)
         bootProblems(definition, into: &found)
         interfaceProblems(definition.interfaces, into: &found)
+        found.problems += deviceModelProblems(in: definition)
         found.problems += cloudInitProblems(in: definition)
         return found.problems
     }

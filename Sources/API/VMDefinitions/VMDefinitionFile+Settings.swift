@@ -13,6 +13,7 @@ extension VMDefinitionFile {
         ("boot", "cdrom,root or none"), ("backupFreeze", "no"),
         ("disk.NAME", "40GiB, 40GiB,thin or none"), ("network.NAME", "network:NETWORK, BRIDGE or none"), ("vlans.NAME", "20,30-39 or none"),
         ("macFilter.NAME", "no"), ("addresses.NAME", "192.0.2.10,2001:db8::10 or any"), ("queues.NAME", "4"),
+        ("bus.NAME", "sata"), ("model.NAME", "e1000e"),
         ("iops.NAME", "500 or none"), ("bandwidth.NAME", "50MiB/s or none"), ("rate.NAME", "100Mbit/s or none"),
     ]
 
@@ -30,7 +31,8 @@ extension VMDefinitionFile {
             switch parts[0].lowercased() {
             case "disk": return try setDisk(parts[1], value, in: definition)
             case "network": return setInterface(parts[1], value, in: definition)
-            case "macfilter", "addresses", "vlans", "queues":
+            case "bus": return try setBus(parts[1], value, in: definition)
+            case "macfilter", "addresses", "vlans", "queues", "model":
                 return try setAdapterField(parts[1], parts[0].lowercased(), value, in: definition)
             case let field: return try DeviceLimit(rawValue: field)?.set(parts[1], to: value, in: definition)
             }
@@ -84,8 +86,24 @@ extension VMDefinitionFile {
             changed.disks[index].byteCount = size << 20
             if parts.count == 2 { changed.disks[index].isThin = true }
         } else {
-            changed.disks.append(VMDisk(name: name, byteCount: size << 20, isThin: parts.count == 2 ? true : nil))
+            // The guest has a driver for the bus of its first disk.
+            let bus = definition.disks.first?.bus
+            changed.disks.append(VMDisk(name: name, byteCount: size << 20, isThin: parts.count == 2 ? true : nil, bus: bus))
         }
+        return changed
+    }
+
+    private static func setBus(_ name: String, _ value: String, in definition: VMDefinition) throws(DefinitionErrors) -> VMDefinition {
+        func invalid(_ message: String) -> DefinitionErrors {
+            DefinitionErrors([DefinitionProblem(field: "bus.\(name)", message: message)])
+        }
+        guard let index = definition.disks.firstIndex(where: { $0.name == name }) else {
+            let names = definition.disks.map(\.name).joined(separator: ", ")
+            throw invalid("\(definition.name) has no disk \(quoted(name)). Available disks: \(names.isEmpty ? "none" : names)")
+        }
+        guard let bus = DiskBus(anyForm: value) else { throw invalid(DefinitionRules.busProblem(value)) }
+        var changed = definition
+        changed.disks[index].effectiveBus = bus
         return changed
     }
 
@@ -98,6 +116,7 @@ extension VMDefinitionFile {
         if !changed.interfaces.contains(where: { $0.name == name }) {
             changed.interfaces.append(
                 VMInterface(name: name, mac: .derived(machine: definition.id, adapter: name), bridge: "", hasMACFilter: true))
+            changed.interfaces[definition.interfaces.count].model = definition.interfaces.first?.model
         }
         for index in changed.interfaces.indices where changed.interfaces[index].name == name { changed.interfaces[index].link = value }
         return changed
@@ -116,6 +135,9 @@ extension VMDefinitionFile {
             throw wrong("\(definition.name) has no network adapter \(quoted(name)). Available adapters: \(names.isEmpty ? "none" : names)")
         }
         switch (field, value.lowercased()) {
+        case ("model", _):
+            guard let model = AdapterModel(anyForm: value) else { throw wrong(DefinitionRules.modelProblem(value)) }
+            changed.interfaces[index].effectiveModel = model
         case ("queues", _):
             guard let count = Int(value), DefinitionRules.queues.contains(count) else { throw wrong(DefinitionRules.queuesProblem(value)) }
             changed.interfaces[index].queues = count == 1 ? nil : count

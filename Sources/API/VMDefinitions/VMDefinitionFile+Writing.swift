@@ -36,6 +36,7 @@ extension VMDefinitionFile {
             lines.append("  - name: \(plain(disk.name))")
             if disk.byteCount > 0 { lines.append("    size: \(Quantity.text(mebibytes: disk.byteCount >> 20))") }
             if disk.isThin == true { lines.append("    thin: true") }
+            if let bus = disk.bus { lines.append("    bus: \(bus.rawValue)") }
             if let limit = disk.iopsLimit { lines.append("    iops: \(limit)") }
             if let limit = disk.bytesPerSecondLimit { lines.append("    bandwidth: \(DeviceLimit.bandwidth.text(limit))") }
         }
@@ -49,6 +50,7 @@ extension VMDefinitionFile {
             lines.append("    mac: \(doubleQuoted(interface.mac.description))")
             lines.append(interface.network.map { "    network: \(plain($0.rawValue))" } ?? "    bridge: \(plain(interface.bridge))")
             if let vlans = interface.vlans { lines.append("    vlans: [\(vlans.map(\.description).joined(separator: ", "))]") }
+            if let model = interface.model { lines.append("    model: \(model.rawValue)") }
             if let queues = interface.queues { lines.append("    queues: \(queues)") }
             if let limit = interface.limitText { lines.append("    rate: \(limit)") }
             if interface.hasMACFilter != true { lines.append("    macFilter: false") }

@@ -34,6 +34,12 @@ struct SetMachine: RemoteCommand {
               macFilter.NAME=yes|no  let the guest send only from the VM's MAC addresses
               addresses.NAME=IP,IP|any
                                      let the guest send only from these IP addresses
+              bus.NAME=virtio|virtio-scsi|sata|pvscsi|ide
+                                     the bus of a disk; a new disk gets the bus of the
+                                     first disk
+              model.NAME=virtio|e1000e|vmxnet3|e1000
+                                     the model of a network adapter; a new adapter gets
+                                     the model of the first adapter
               queues.NAME=4          queue pairs of the adapter (multiqueue), 1 to 16
               iops.NAME=500|none     limit the reads and writes per second of a disk
               bandwidth.NAME=50MiB/s|none

@@ -158,6 +158,7 @@ struct VMCommand: AsyncParsableCommand {
                         "Disk \(disk.name)",
                         Units.bytes(disk.byteCount) + (disk.isThin == true ? ", thin, \(Units.bytes(room)) allocated" : "") + place
                     ))
+                pairs.append(("  Bus", disk.bus?.rawValue))
                 pairs.append(("  Limit", disk.limitText))
             }
             for disk in status.machine.detached ?? [] { pairs.append(("Disk \(disk.name)", Units.bytes(disk.byteCount) + ", detached")) }
@@ -166,7 +167,7 @@ struct VMCommand: AsyncParsableCommand {
                 pairs.append(
                     (
                         "Interface \(interface.name)",
-                        "\(interface.mac) on \(interface.place)\(interface.queuesSuffix), sends from \(interface.senders)"
+                        "\(interface.mac) on \(interface.place)\(interface.deviceSuffix), sends from \(interface.senders)"
                     ))
                 pairs.append(("  Limit", interface.limitText))
             }

@@ -22,15 +22,18 @@ public struct DefinitionChange: Hashable, Sendable {
         if now.cdroms?.count == wanted.cdroms?.count { now.cdroms = wanted.cdroms }
         now.disks = Self.merge(
             zip(current.disks, current.diskPorts).map { ($0.name, $0, $1) }, zip(wanted.disks, wanted.diskPorts).map { ($0.name, $0, $1) },
-            canPlug: plugs.disks.contains)
+            canPlug: { plugs.disks.contains($1) && $0.effectiveBus.isVirtio })
+        for (index, disk) in now.disks.enumerated() {
+            if let plugged = current.disks.first(where: { $0.name == disk.name }) { now.disks[index].bus = plugged.bus }
+        }
         now.interfaces = Self.merge(
             zip(current.interfaces, current.interfacePorts).map { ($0.name, $0, $1) },
-            zip(wanted.interfaces, wanted.interfacePorts).map { ($0.name, $0, $1) }, canPlug: plugs.interfaces.contains
+            zip(wanted.interfaces, wanted.interfacePorts).map { ($0.name, $0, $1) }, canPlug: { plugs.interfaces.contains($1) }
         ).map { interface in
-            // The cable goes into another bridge; the address and the queues belong to the adapter.
+            // The cable goes into another bridge; the address, the queues and the model belong to the adapter.
             var interface = interface
             if let plugged = current.interfaces.first(where: { $0.name == interface.name }) {
-                (interface.mac, interface.queues) = (plugged.mac, plugged.queues)
+                (interface.mac, interface.queues, interface.model) = (plugged.mac, plugged.queues, plugged.model)
             }
             return interface
         }
@@ -42,12 +45,14 @@ public struct DefinitionChange: Hashable, Sendable {
     /// What is wanted where that can be had at once, and what is there where it cannot.
     private static func merge<Device>(
         _ current: [(name: String, device: Device, port: Int)], _ wanted: [(name: String, device: Device, port: Int)],
-        canPlug: (Int) -> Bool
+        canPlug: (Device, Int) -> Bool
     ) -> [Device] {
         let known = Set(current.map(\.name))
         let names = Set(wanted.map(\.name))
-        let stay = current.filter { !names.contains($0.name) && !canPlug($0.port) }
-        return wanted.filter { known.contains($0.name) || canPlug($0.port) }.map(\.device) + stay.map(\.device)
+        let stay = current.filter { !names.contains($0.name) && !canPlug($0.device, $0.port) }
+        let occupied = Set(stay.map(\.port))
+        let present = wanted.filter { known.contains($0.name) || canPlug($0.device, $0.port) && !occupied.contains($0.port) }
+        return present.map(\.device) + stay.map(\.device)
     }
 }
 
