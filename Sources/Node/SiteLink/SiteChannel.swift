@@ -18,8 +18,14 @@ package struct SiteChannel: Sendable {
     /// The highest configuration level that the remote node supports; nil before level 18, and on an incoming channel.
     var remoteLevel: Int?
 
-    /// Rejects a VM whose PCI layout the other site would ignore. The VM would start there with other PCI addresses.
+    /// Rejects a VM whose hardware the other site would ignore. The VM would start there with other devices or PCI addresses.
     package func requireSupport(for definition: VMDefinition) throws(APIError) {
+        if definition.level >= ClusterState.hardwareLevel, remoteLevel ?? 0 < definition.level {
+            throw APIError(
+                .refused,
+                "Site \(site.name) runs an older version of Apus that does not support the virtual hardware of \(definition.name). "
+                    + "Update that site.")
+        }
         guard definition.hasPCIBridge, remoteLevel ?? 0 < ClusterState.migrationLevel else { return }
         throw APIError(
             .refused,

@@ -99,6 +99,7 @@ package actor MachineMaker: MachinePart {
         _ request: CreateMachineRequest, from sources: [String: DiskSource],
         _ original: (controller: any VMHandle, machine: VirtualMachine)?, _ parts: BackupParts?, _ progress: DiskProgress
     ) async throws(APIError) -> VMStatus {
+        try requireCluster(forHardwareOf: await withKnownFilters(request.definition))
         let complete = try await addingDrivers(
             to: try await choosingProcessor(await withKnownFilters(request.definition)), hasSystem: !sources.isEmpty)
         var definition = try MachineImages.fit(complete, to: sources.mapValues(\.byteCount), on: node)

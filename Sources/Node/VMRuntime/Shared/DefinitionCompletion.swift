@@ -44,7 +44,17 @@ extension MachinePart {
         for index in definition.interfaces.indices where !isKnown || definition.interfaces[index].hasMACFilter == false {
             definition.interfaces[index].hasMACFilter = nil
         }
+        definition.normalizeDeviceModels()
         return definition
+    }
+
+    /// Rejects hardware that an older node would ignore. Nodes on a fixed list have no common configuration level.
+    nonisolated func requireCluster(forHardwareOf definition: VMDefinition) throws(APIError) {
+        guard definition.level >= ClusterState.hardwareLevel else { return }
+        let message =
+            "A fixed list of nodes does not support disk buses, adapter models, network boot, templates or hot-add. "
+            + "Omit these settings, or create a cluster: apus cluster create"
+        try registry.requireReplication(or: error(.invalid, message))
     }
 
     /// Selects the PCI layout of a new VM, unless the request names one.
@@ -61,11 +71,13 @@ extension MachinePart {
     /// Windows finds no disk of a machine before it has drivers for it. Where it is to be installed, they lie in a drive of their own.
     nonisolated func addingDrivers(to definition: VMDefinition, hasSystem: Bool) async throws(APIError) -> VMDefinition {
         let drives = definition.cdroms ?? []
-        guard definition.guest == .windows, !hasSystem, drives.contains(where: { $0.image != nil }),
+        guard definition.guest == .windows, !hasSystem, definition.disks.first?.bus != .ide, drives.contains(where: { $0.image != nil }),
             !drives.contains(where: { $0.image?.isDriverImage == true })
         else { return definition }
         let images = await registry.state?.images ?? [:]
         guard let drivers = images.filter({ $0.key.isDriverImage && $0.value.digest != nil }).keys.max() else {
+            // Windows can be installed on a SATA disk without additional drivers.
+            if definition.disks.first?.bus == .sata { return definition }
             throw error(
                 .refused,
                 "Windows needs VirtIO drivers to detect the disks of \(definition.name), but the image library has no image "
