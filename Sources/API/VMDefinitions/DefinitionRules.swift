@@ -52,6 +52,7 @@ public enum DefinitionRules {
         if Set(tags).count != tags.count { found.add("tags", "contains a duplicate tag. Tags are not case-sensitive.") }
         found.add("memory", memoryProblem(definition.memoryMiB))
         found.add("vcpus", vcpus.contains(definition.vcpus) ? nil : "\(definition.vcpus) vCPUs is out of range. Use 1 to 240.")
+        maximumProblems(definition, into: &found)
         found.add("cpu", cpuProblem(definition.cpuModel))
         let features = definition.cpuFeatures ?? []
         if features.count > maximumFeatures {
@@ -93,6 +94,19 @@ public enum DefinitionRules {
 
     private static func memoryProblem(_ memory: Int) -> String? {
         memoryMiB.contains(memory) ? nil : "\(memory) MiB of memory is out of range. Use 16 MiB to 4 TiB."
+    }
+
+    private static func maximumProblems(_ definition: VMDefinition, into found: inout Findings) {
+        if let size = definition.maxMemoryMiB {
+            let tooSmall = "\(size) MiB is less than the memory of \(definition.memoryMiB) MiB. Raise maxMemory, or reduce memory."
+            found.add("maxMemory", size < definition.memoryMiB ? tooSmall : memoryProblem(size))
+        }
+        guard let count = definition.maxVCPUs else { return }
+        if !vcpus.contains(count) {
+            found.add("maxVcpus", "\(count) vCPUs is out of range. Use 1 to 240.")
+        } else if count < definition.vcpus {
+            found.add("maxVcpus", "\(count) is less than the \(definition.vcpus) vCPUs of the VM. Raise maxVcpus, or reduce vcpus.")
+        }
     }
 
     private static func cpuProblem(_ model: String) -> String? {

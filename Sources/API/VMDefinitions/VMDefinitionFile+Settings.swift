@@ -6,7 +6,7 @@ extension VMDefinitionFile {
     /// What can be set, with an example each.
     public static let settings: [(key: String, example: String)] = [
         ("name", "web2"), ("description", "TEXT or none"), ("tags", "shop,web or none"), ("guest", "windows or none"), ("memory", "4GiB"),
-        ("vcpus", "2"), ("cpu", "best"),
+        ("vcpus", "2"), ("maxMemory", "16GiB or none"), ("maxVcpus", "8 or none"), ("cpu", "best"),
         ("cpuFeatures", "aes,pcid or none"),
         ("machine", "pc-q35-7.2"), ("pciLayout", "bridge or root-ports"), ("firmware", "uefi"),
         ("vnc", "yes"), ("onCrash", "stop"), ("clock", "local"), ("secureBootKeys", "2023"), ("cdrom", "IMAGE,empty or none"),
@@ -40,6 +40,7 @@ extension VMDefinitionFile {
         // `backup-freeze` is the same key as `backupFreeze`.
         let plainKey = key.lowercased().filter { $0 != "-" }
         guard let field = settings.map(\.key).first(where: { $0.lowercased() == plainKey && !$0.contains(".") }) else { return nil }
+        if ["maxMemory", "maxVcpus"].contains(field) { return try setMaximum(field, value, in: definition) }
         let lists = ["cdrom", "boot", "cpuFeatures", "tags"]
         let isNone = value.lowercased() == "none" && (lists.contains(field) || ["guest", "description"].contains(field))
         let list = value.split(separator: ",").map { doubleQuoted($0.trimmingCharacters(in: .whitespaces)) }.joined(separator: ", ")
@@ -47,6 +48,9 @@ extension VMDefinitionFile {
         // Whoever makes it another machine does not want to hear of its keys. The node gives one with Secure Boot those that it had.
         var definition = definition
         if ["guest", "firmware"].contains(field) { definition.secureBootKeys = nil }
+        // A later setting can raise a maximum, so only the final definition is checked against it.
+        let maximums = (definition.maxMemoryMiB, definition.maxVCPUs)
+        (definition.maxMemoryMiB, definition.maxVCPUs) = (nil, nil)
         // The reader knows what is allowed, and says so.
         var lines: [Substring] = []
         var isOld = false
@@ -56,10 +60,28 @@ extension VMDefinitionFile {
             if !isOld { lines.append(line) }
         }
         let text = (lines.map(String.init) + (isNone ? [] : [line])).joined(separator: "\n") + "\n"
-        do { return try parse(text, fileName: key, newID: definition.id) } catch {
+        do {
+            var changed = try parse(text, fileName: key, newID: definition.id)
+            (changed.maxMemoryMiB, changed.maxVCPUs) = maximums
+            return changed.withHotAdded(definition.hotAdded)
+        } catch {
             // Lines mean nothing to whoever typed a setting.
             throw DefinitionErrors(error.problems.map { DefinitionProblem(field: $0.field, message: $0.message) })
         }
+    }
+
+    private static func setMaximum(_ field: String, _ value: String, in definition: VMDefinition) throws(DefinitionErrors) -> VMDefinition {
+        let isMemory = field == "maxMemory"
+        let number: Int? = isMemory ? Quantity.mebibytes(value).map { Int(clamping: $0) } : Int(value)
+        guard number != nil || value.lowercased() == "none" else {
+            let example = isMemory ? "a size such as 16GiB" : "a number such as 8"
+            throw DefinitionErrors([
+                DefinitionProblem(field: field, message: "\(quoted(value)) is not a valid maximum. Use \(example), or none.")
+            ])
+        }
+        var changed = definition
+        if isMemory { changed.maxMemoryMiB = number } else { changed.maxVCPUs = number }
+        return changed
     }
 
     private static func setDisk(_ name: String, _ value: String, in definition: VMDefinition) throws(DefinitionErrors) -> VMDefinition {

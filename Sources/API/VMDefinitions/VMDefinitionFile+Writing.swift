@@ -19,6 +19,8 @@ extension VMDefinitionFile {
             "cpu: \(plain(definition.cpuModel))",
             "machine: \(plain(definition.machineType))",
         ]
+        if let size = definition.maxMemoryMiB { lines.append("maxMemory: \(Quantity.text(mebibytes: UInt64(clamping: size)))") }
+        if let count = definition.maxVCPUs { lines.append("maxVcpus: \(count)") }
         if let layout = definition.pciLayout { lines.append("pciLayout: \(layout.rawValue)") }
         if let guest = definition.guest { lines.append("guest: \(guest.rawValue)") }
         if let features = definition.cpuFeatures { lines.append("cpuFeatures: [\(features.map(plain).joined(separator: ", "))]") }

@@ -30,7 +30,9 @@ struct VMTarget {
     /// The expected split into immediate and pending changes. The owner makes the final decision from the VM's actual devices.
     var change: DefinitionChange {
         let current = status?.machine.definition ?? definition
-        if isSaved { return DefinitionChange(from: current, to: definition, plugs: PluggablePlaces(disks: 0..<0, interfaces: 0..<0)) }
+        if isSaved {
+            return DefinitionChange(from: current, to: definition, plugs: PluggablePlaces(disks: 0..<0, interfaces: 0..<0), isSaved: true)
+        }
         let hasRootPorts = current.machineType.hasPrefix("pc-q35-") && !current.hasPCIBridge
         let plugs = hasRootPorts ? PluggablePlaces(disks: 0..<8, interfaces: 0..<4) : PluggablePlaces(disks: 0..<16, interfaces: 0..<8)
         return DefinitionChange(from: current, to: definition, plugs: staysOn ? plugs : nil)
@@ -44,6 +46,7 @@ extension VMDefinition {
     fileprivate mutating func inherit(from status: VMStatus, omittedIn source: DocumentSource) {
         let (old, running) = (status.latestDefinition, status.machine.definition)
         id = old.id
+        hotAdded = old.hotAdded
         if !source.has("machine") { machineType = old.machineType }
         resolvePCILayout(default: old.pciLayout)
         // The owner keeps the bridge unless the request names the other layout.

@@ -7,9 +7,18 @@ extension GuestInfo: Described {
             "reportedAt": "When the guest agent last responded. Absent without an agent.",
             "interfaces": "Interfaces that have an IP address, with the network adapters of the VM first.",
             "memory": "Absent if the guest has no balloon driver.",
+            "unusedResources": "Hot-added vCPUs and memory that the guest ignores. Absent if none are known.",
         ]
     }
 }
+
+extension HotAddedResources: Described {
+    public static var notes: [String: Note] {
+        ["modulesMiB": "Size of each memory module.", "guestBaselineMiB": "Memory that the guest reported before the first module."]
+    }
+}
+
+extension UnusedResources: Described {}
 
 extension GuestInterface: Described {
     public static var notes: [String: Note] {

@@ -20,6 +20,8 @@ public struct GuestInfo: Hashable, Sendable, Codable {
     public var fileSystems: [GuestFileSystem] = []
     /// nil without a balloon driver.
     public var memory: GuestMemoryUsage?
+    /// The hot-added resources that the guest ignores; nil if none are known.
+    public var unusedResources: UnusedResources?
 
     /// Creates the information of a guest that has reported nothing yet.
     public init(startedAt: Date? = nil) { self.startedAt = startedAt }

@@ -16,6 +16,8 @@ public struct MemoryImage: Hashable, Sendable, Codable {
     public var acceleration: Acceleration
     /// The vendor of the host's CPU; nil without KVM.
     public var cpuVendor: String?
+    /// The ``VMDefinition/hotAdded`` of the guest. A revert restores it, because a later boot has merged the memory modules.
+    public var hotAdded: HotAddedResources?
 
     /// Describes a complete image.
     public init(
@@ -75,8 +77,11 @@ extension VMDefinition {
         let drives = zip(diskPorts, disks).map { "\($0):\($1.name):\($1.byteCount):\($1.isThin == true)\(suffix($1.bus?.rawValue))" }
         // Older images are compared by their own keys only, so a new key would not protect them.
         let board = hasPCIBridge ? machineType + ",pci-bridge" : machineType
+        let modules = memoryModulesMiB.map { String($0) }.joined(separator: "+")
+        let memory = maxMemoryMiB.map { "\(memoryMiB),max=\($0),modules=\(modules)" } ?? "\(memoryMiB)"
+        let cpus = maxVCPUs.map { "\(vcpus),max=\($0)" } ?? "\(vcpus)"
         return [
-            "memory": "\(memoryMiB)", "vCPUs": "\(vcpus)", "CPU model": ([cpuModel] + (cpuFeatures ?? [])).joined(separator: ","),
+            "memory": memory, "vCPUs": cpus, "CPU model": ([cpuModel] + (cpuFeatures ?? [])).joined(separator: ","),
             "machine type": board, "firmware": firmwareName, "display": "\(vnc)", "guest OS": guest?.rawValue ?? "",
             "cloud-init": "\(cloudInit != nil)", "CD-ROM drives": "\(cdroms?.count ?? 0)",
             "disks": drives.sorted().joined(separator: ","), "network adapters": adapters.sorted().joined(separator: ","),

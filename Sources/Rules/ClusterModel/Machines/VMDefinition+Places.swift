@@ -52,6 +52,7 @@ extension VMDefinition {
     /// The least ``ClusterCommand/level`` at which every node keeps all of it.
     public var level: Int {
         if hasDeviceModels { return ClusterState.hardwareLevel }
+        if maxMemoryMiB != nil || maxVCPUs != nil { return ClusterState.hardwareLevel }
         if pciLayout != nil { return ClusterState.migrationLevel }
         if hasDiskLimits || interfaces.contains(where: { $0.bitsPerSecondLimit != nil }) { return ClusterState.operationsLevel }
         if freezesForBackup != nil { return ClusterState.repositoryLevel }

@@ -9,6 +9,12 @@ public struct VMDefinition: Hashable, Sendable, Codable {
     public var id: UUID
     public var memoryMiB: Int
     public var vcpus: Int
+    /// The size up to which memory can be added while the VM runs; nil disables that. From level 21 on.
+    public var maxMemoryMiB: Int?
+    /// The number up to which vCPUs can be added while the VM runs; nil disables that. From level 21 on.
+    public var maxVCPUs: Int?
+    /// The part of ``memoryMiB`` and ``vcpus`` that was added since the VM booted; nil for none. The cluster ignores it in requests.
+    public var hotAdded: HotAddedResources?
     /// A QEMU CPU model, for instance `Nehalem` or `EPYC-Rome`, or the name of a ``ProcessorLevel``. Every node the machine moves to must offer it.
     public var cpuModel: String
     /// A versioned QEMU machine type, for instance `pc-q35-7.2`. Never an alias such as `q35`, whose meaning moves with QEMU.
@@ -106,8 +112,10 @@ extension VMDefinition {
     /// It depends only on the memory size, so it is the same on every node. On AMD hosts QEMU places the memory of a large guest above
     /// 1 TiB, and the PCI window follows it.
     public var addressBits: Int? {
-        guard memoryMiB > 960 << 10 else { return nil }
-        return memoryMiB <= (3 << 20) - (64 << 10) ? 42 : 43
+        // QEMU reserves 1 GiB for the alignment of each memory slot, and up to 1 GiB before the first.
+        let span = maxMemoryMiB.map { $0 &+ (HotAddedResources.memorySlots + 1) * 1_024 } ?? memoryMiB
+        guard span > 960 << 10 else { return nil }
+        return span <= (3 << 20) - (64 << 10) ? 42 : 43
     }
 }
 

@@ -11,12 +11,18 @@ public struct DefinitionChange: Hashable, Sendable {
     ///   - current: What it is, and what its QEMU was built from if it runs.
     ///   - wanted: Has the places of its devices already (``VMDefinition/keepingPlaces(of:)``).
     ///   - plugs: What can be plugged in and out while it runs, by its place; nil while it does not run.
-    public init(from current: VMDefinition, to wanted: VMDefinition, plugs: PluggablePlaces?) {
+    ///   - isSaved: Whether the guest is saved, and thus cannot receive vCPUs or memory.
+    ///   - guestMemoryMiB: The memory that a running guest reports.
+    public init(
+        from current: VMDefinition, to wanted: VMDefinition, plugs: PluggablePlaces?, isSaved: Bool = false, guestMemoryMiB: Int? = nil
+    ) {
+        let wanted = wanted.withHotAdded(nil)
         guard let plugs else {
             (now, later) = (wanted, nil)
             return
         }
         var now = current
+        if !isSaved { now.hotAdd(memoryMiB: wanted.memoryMiB, vcpus: wanted.vcpus, guestMemoryMiB: guestMemoryMiB) }
         (now.onCrash, now.description, now.tags) = (wanted.onCrash, wanted.description, wanted.tags)
         now.freezesForBackup = wanted.freezesForBackup
         if now.cdroms?.count == wanted.cdroms?.count { now.cdroms = wanted.cdroms }
@@ -39,7 +45,7 @@ public struct DefinitionChange: Hashable, Sendable {
         }
         now = now.keepingPlaces(of: current, wanted)
         self.now = now
-        later = now == wanted ? nil : wanted
+        later = now.withHotAdded(nil) == wanted ? nil : wanted
     }
 
     /// What is wanted where that can be had at once, and what is there where it cannot.

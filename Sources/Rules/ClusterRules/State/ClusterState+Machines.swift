@@ -61,7 +61,7 @@ extension ClusterState {
         case (true, false):
             recordEvent(.vmCreated, node: old.owner, vm: new.name, at: place)
         // Room that a disk is about to get is told of when the disk has it.
-        case (false, false) where hasLevel(4) && new.definition == old.machine.definition: break
+        case (false, false) where hasLevel(4) && new.definition.withHotAdded(nil) == old.machine.definition.withHotAdded(nil): break
         case (false, false): recordEvent(.vmChanged, node: old.owner, vm: new.name, at: place)
         // Its deletion, or what is left of its creation, is told when it is gone.
         case (_, true): break

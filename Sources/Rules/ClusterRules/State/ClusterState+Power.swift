@@ -73,7 +73,9 @@ extension ClusterMachine {
             try requireNoSnapshotWork()
             let memory = snapshots?[snapshot.rawValue]?.memory
             machine.reverting = snapshot
-            savedState = memory?.changedHardware(in: machine.definition).isEmpty == true ? memory : nil
+            let definition = machine.definition.withHotAdded(memory?.hotAdded)
+            savedState = memory?.changedHardware(in: definition).isEmpty == true ? memory : nil
+            if savedState != nil { machine.definition = definition }
             isPaused = nil
             return .vmReverted
         }
