@@ -18,6 +18,8 @@ package actor GuestPoller {
     private var schedule = GuestPollSchedule()
     private var task: Task<Void, Never>?
     private var isBalloonPolled = false
+    private var hotAddCheck = HotAddCheck()
+    private var unreportedResources: UnusedResources?
     /// The latest report.
     package private(set) var info: GuestInfo
 
@@ -40,7 +42,9 @@ package actor GuestPoller {
     func follow(_ event: QMPEvent) {
         switch event.kind {
         case .stop, .migration: cancel()
+        case .resume: hotAddCheck.postpone(until: now + HotAddCheck.gracePeriod)
         case .reset:
+            hotAddCheck.postpone(until: now + GuestPollSchedule.bootPeriod)
             replace(with: GuestInfo(startedAt: Date()))
             schedule.guestChanged(at: now)
         default: if event.name == "VSERPORT_CHANGE" { schedule.guestChanged(at: now) }
@@ -52,11 +56,16 @@ package actor GuestPoller {
 
     /// Starts a poll in the background if the schedule requires one.
     package func pollIfDue(_ definition: VMDefinition) {
-        guard task == nil, schedule.isDue(at: now) else { return }
+        guard task == nil else { return }
+        let checksHotAdd = hotAddCheck.isDue(for: definition.hotAdded, at: now)
+        guard checksHotAdd || schedule.isDue(at: now) else { return }
+        // A check that fails is repeated after the same interval.
+        if checksHotAdd { hotAddCheck.checked(isAllUsed: false, at: now) }
         task = Task {
             do {
                 try await pollAgent(definition)
                 try await pollBalloon(definition)
+                if checksHotAdd { try await checkHotAdd(definition) }
             } catch {
                 // The controller reports an unresponsive QEMU.
                 logger.debug("failed to poll the guest", metadata: ["error": "\(error)"])
@@ -66,11 +75,25 @@ package actor GuestPoller {
         }
     }
 
+    /// Returns the hot-added resources that the guest ignores, once after each change.
+    package func takeUnusedResources() -> UnusedResources? {
+        defer { unreportedResources = nil }
+        return unreportedResources
+    }
+
+    private func checkHotAdd(_ definition: VMDefinition) async throws {
+        let unused = try await monitor.unusedResources(of: definition, guestMiB: info.memory?.totalMiB)
+        try Task.checkCancellation()
+        if unused != info.unusedResources { unreportedResources = unused }
+        info.unusedResources = unused
+        hotAddCheck.checked(isAllUsed: unused == nil, at: now)
+    }
+
     private func pollAgent(_ definition: VMDefinition) async throws {
         guard try await monitor.isAgentThere else {
-            let memory = info.memory
+            let kept = (info.memory, info.unusedResources)
             info = GuestInfo(startedAt: info.startedAt)
-            info.memory = memory
+            (info.memory, info.unusedResources) = kept
             return
         }
         let queries = schedule.queries(at: now)

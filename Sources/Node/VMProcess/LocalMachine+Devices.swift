@@ -48,6 +48,8 @@ extension LocalMachine {
         for (index, drive) in (definition.cdroms ?? []).enumerated() {
             try await load(MachineDevice(cdrom: index, of: definition, drive.image.flatMap { attachments[$0.attachmentKey] }), nodes)
         }
+        // Last, because a rollback cannot remove them.
+        try await monitor.hotAdd(toMatch: definition)
         noteFollowed(machine)
         try await resizeThinDisks()
     }

@@ -51,7 +51,8 @@ extension MachineDevice {
             return
         }
         // QEMU's default is one queue per vCPU. With 16 disks and 240 vCPUs that would use up KVM's 4,096 interrupt routes.
-        self.device = layout >= .paravirtual ? device.adding("num-queues", .number(UInt64(clamping: min(definition.vcpus, 16)))) : device
+        self.device =
+            layout >= .paravirtual ? device.adding("num-queues", .number(UInt64(clamping: min(definition.possibleVCPUs, 16)))) : device
         place = PCILayout(definition).disk(port)
     }
 

@@ -210,17 +210,28 @@ private struct Builder {
         // 256 MiB of translated code is plenty for one guest; QEMU would take up to 1 GiB.
         add("-accel", hasKVM ? "kvm" : "tcg,thread=multi,tb-size=256")
         add("-cpu", cpu)
-        add("-smp", "cpus=\(definition.vcpus),sockets=1,cores=\(definition.vcpus),threads=1")
-        let memory = GuestMemory(mebibytes: definition.memoryMiB, acceleration: host.acceleration)
-        add("-m", "size=\(memory.text)")
+        let maxCPUs = definition.maxVCPUs.map { ",maxcpus=\($0)" } ?? ""
+        add("-smp", "cpus=\(definition.vcpus),sockets=1,cores=\(definition.possibleVCPUs),threads=1" + maxCPUs)
+        let memory = GuestMemory(mebibytes: definition.bootMemoryMiB, acceleration: host.acceleration)
+        add("-m", "size=\(memory.text)" + memorySlots)
         // Private anonymous memory gets huge pages, and reading what was never written costs none: a pass over empty memory takes
         // no memory. With memfd the same pass would allocate every page. The name is the one QEMU itself gives, so that streams of
         // machines that were started without a backend fit too.
         add(object: ["qom-type": "memory-backend-ram", "id": "pc.ram", "size": .number(memory.byteCount)])
+        for module in MemoryModule.all(of: definition) {
+            add(object: ["qom-type": "memory-backend-ram", "id": .text(module.backendID), "size": .number(module.byteCount)])
+            add("-device", module.deviceOptions)
+        }
         // Ticks that a busy host lost are made up for; Windows counts them.
         let isLocal = (definition.clock ?? (isWindows ? .local : .utc)) == .local
         add("-rtc", (isLocal ? "base=localtime" : "base=utc") + (isWindows ? ",driftfix=slew" : ""), "-boot", "strict=on,menu=off")
         if isWindows, hasKVM { add("-global", "kvm-pit.lost_tick_policy=delay") }
+    }
+
+    /// The options of `-m` for hot-add. QEMU rejects slots if the VM already boots with its maximum.
+    private var memorySlots: String {
+        guard let maximum = definition.maxMemoryMiB, maximum > definition.bootMemoryMiB else { return "" }
+        return ",slots=\(HotAddedResources.memorySlots),maxmem=\(maximum)M"
     }
 
     /// The argument of `-cpu`.

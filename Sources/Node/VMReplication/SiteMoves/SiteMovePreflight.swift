@@ -40,6 +40,9 @@ struct SiteMovePreflight: Sendable {
         let reasons = await SiteMoveRules.refusals(
             of: entry, state: vm.status.state, hasSnapshots: hasSnapshots, to: site, isLive: guest != nil)
         guard reasons.isEmpty else { throw vm.error(.refused, reasons.joined(separator: "\n")) }
+        if let guest, !entry.machine.definition.supportsLiveMigration(with: guest.acceleration) {
+            throw vm.error(.refused, "\(vm.name) has hot-added memory and runs without KVM, so it cannot move live. Use --restart.")
+        }
         if let obstacle = await vm.obstacle(to: .moveToSite) { throw vm.error(.refused, obstacle) }
         let query = SiteMoveMessage.check(
             definition: entry.machine.definition, volume: ReplicaOffer.volume(of: entry.machine, in: state), site: site.name,

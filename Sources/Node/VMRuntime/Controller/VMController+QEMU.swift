@@ -24,6 +24,11 @@ extension VMController {
         }
         var machine = try await Reconfiguration.applyPending(self, to: machine)
         if machine.reverting != nil { machine = try await Snapshots.finishReverting(self) }
+        if machine.definition.hotAdded != nil {
+            // As main memory, the modules are also available to a guest without hot-add support, and their slots are free again.
+            machine.definition.hotAdded = nil
+            try await commit(machine)
+        }
         let started: LocalMachine
         do {
             let before = rest.state

@@ -246,6 +246,9 @@ extension VMController {
         await followNetworks(local)
         if arrival == nil { await local.steerFrames(.byFlow) }
         if arrival == nil, state == .running { await local.poller.pollIfDue(local.machine.definition) }
+        if let unused = await local.poller.takeUnusedResources() {
+            recordEvent(name, "The guest of \(name) does not use the added \(unused). \(UnusedResources.remedy)", .warning)
+        }
         await tools.launcher.applyScope(to: local.process, of: local.machine)
         _ = await giveRoom(local)
         do { if state == .running { try await local.retryThaw() } } catch { log("a guest may still be frozen", error, .error) }

@@ -24,7 +24,9 @@ extension MigrationHandle {
         let isDrained = await registry.state?.node(named: node)?.service == .draining
         let operation: VMOperation = hasDiskErrors ? .rescue : isDrained ? .drain : .migrate
         // A second order at the same moment waits until this one is a migration under way, and is refused for that.
-        return try await withOperationLock(for: operation) { () async throws(APIError) in try await begin(order) }
+        return try await withOperationLock(for: operation) { () async throws(APIError) in
+            try await begin(MigrationPreflight.withSafeKind(self, order))
+        }
     }
 
     private func begin(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {

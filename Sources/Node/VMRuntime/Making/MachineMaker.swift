@@ -103,6 +103,7 @@ package actor MachineMaker: MachinePart {
         let complete = try await addingDrivers(
             to: try await choosingProcessor(await withKnownFilters(request.definition)), hasSystem: !sources.isEmpty)
         var definition = try MachineImages.fit(complete, to: sources.mapValues(\.byteCount), on: node)
+        definition.hotAdded = nil
         try await choosePCILayout(of: &definition, copying: parts == nil ? original?.machine.definition : request.definition)
         // A copy has the variables of its original.
         if definition.isTrusted, parts?.variables == nil {

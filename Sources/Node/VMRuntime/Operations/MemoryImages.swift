@@ -43,10 +43,12 @@ enum MemoryImages {
                 }
                 await vm.tools.departures.pausePoint.wait(at: "memory-written")
                 let acceleration = local.process.acceleration
-                return MemoryImage(
+                var image = MemoryImage(
                     extent: extent, byteCount: stream.byteCount, checksum: stream.checksum, savedAt: savedAt,
                     hardware: local.machine.definition.hardware, layout: local.process.layout.rawValue, acceleration: acceleration,
                     cpuVendor: acceleration == .kvm ? vm.host.cpu.vendor : nil)
+                image.hotAdded = local.machine.definition.hotAdded
+                return image
             }
         } catch {
             do {

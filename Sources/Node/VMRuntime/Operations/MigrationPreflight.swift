@@ -37,8 +37,9 @@ package enum MigrationPreflight {
 
     /// - Parameter known: The guest's dirty rate in bytes per second, if it was just measured.
     private static func predict(
-        _ vm: isolated some VMHandle, _ order: MigrationOrder, dirtying known: UInt64? = nil
+        _ vm: isolated some VMHandle, _ request: MigrationOrder, dirtying known: UInt64? = nil
     ) async throws(APIError) -> MigrationPlan {
+        let order = withSafeKind(vm, request)
         let reasons = try await refusals(vm, of: order)
         guard reasons.isEmpty, let local = vm.local, let peer = vm.peers.client(of: order.destination) else {
             return MigrationPlan(
@@ -53,13 +54,26 @@ package enum MigrationPreflight {
             if let cap = order.bandwidthBitsPerSecond { link = min(link, cap / 8) }
             let memory = local.touchedBytes
             let prediction = predictMigration(memoryBytes: memory, dirtyBytesPerSecond: dirty, linkBytesPerSecond: link, order: order)
-            let notes = planNotes(for: local.machine.definition, movingTo: try await peer.facts())
+            var notes = planNotes(for: local.machine.definition, movingTo: try await peer.facts())
+            if order.kind != request.kind {
+                notes.append("\(order.vm) has hot-added memory and runs without KVM, so it uses quick migration until it restarts.")
+            }
             return MigrationPlan(
                 order: order, source: vm.node, refusals: [], memoryBytes: memory, dirtyBytesPerSecond: dirty, linkBytesPerSecond: link,
                 predictedTotalMilliseconds: prediction.total.milliseconds,
                 predictedBlackoutMilliseconds: prediction.blackout.milliseconds, predictedPasses: prediction.passes,
                 willConverge: prediction.willConverge, summary: ([prediction.explanation] + notes).joined(separator: "\n"))
         } catch { throw vm.translate(error, while: "Planning the migration of \(order.vm)") }
+    }
+
+    /// Converts the request to a quick migration if a live migration could corrupt the guest's memory.
+    static func withSafeKind(_ vm: isolated some VMHandle, _ request: MigrationOrder) -> MigrationOrder {
+        guard let local = vm.local, !local.machine.definition.supportsLiveMigration(with: local.process.acceleration) else {
+            return request
+        }
+        var quick = request
+        (quick.kind, quick.postCopy) = (.quick, false)
+        return quick
     }
 
     package static func checkLimits(_ vm: isolated some VMHandle, of order: MigrationOrder) throws(APIError) {

@@ -52,7 +52,11 @@ package enum Reconfiguration {
 
         // A saved guest keeps its devices until it boots again.
         let noPlugs = inLog.savedState.map { _ in PluggablePlaces(disks: 0..<0, interfaces: 0..<0) }
-        let change = DefinitionChange(from: current, to: wanted, plugs: vm.local?.process.plugs(for: current) ?? noPlugs)
+        let guestMiB = await vm.local?.guestInfo.memory?.totalMiB
+        let change = DefinitionChange(
+            from: current, to: wanted, plugs: vm.local?.process.plugs(for: current) ?? noPlugs, isSaved: inLog.savedState != nil,
+            guestMemoryMiB: guestMiB)
+        if vm.local != nil { try await requireFreeMemory(vm, change.now.memoryMiB - current.memoryMiB) }
         if let conflict = inLog.savedStateConflict(with: change.now) { throw vm.error(.refused, conflict) }
         let transaction = VMTransaction(
             of: inLog, change, name: request.definition.name, policy: request.policy, policyRevision: request.policyRevision)
@@ -63,7 +67,17 @@ package enum Reconfiguration {
         try await toItsEnd { try await commit(vm, transaction, machine) }
     }
 
-    /// Applies the change to the log and to QEMU, or to neither.
+    private static func requireFreeMemory(_ vm: isolated some VMHandle, _ neededMiB: Int) async throws(APIError) {
+        guard neededMiB > 0 else { return }
+        let available = try await vm.memory().available
+        guard available < neededMiB else { return }
+        throw vm.error(
+            .refused,
+            "Cannot add \(neededMiB) MiB to \(vm.name), because \(vm.node) has \(available) MiB of memory free. "
+                + "Add less, or first move the VM to another node: apus vm migrate \(vm.name)")
+    }
+
+    /// Applies the change to the log and to QEMU, or to neither. Only vCPUs and memory that QEMU has received remain after a failure.
     private static func commit(_ vm: isolated some VMHandle, _ transaction: VMTransaction, _ machine: VirtualMachine) async throws {
         let new = transaction.change.now
         var isCommitted = false
@@ -85,11 +99,15 @@ package enum Reconfiguration {
             do {
                 if isCommitted, let state = await vm.registry.state {
                     if let local = vm.local { try await unplug(vm, missingIn: machine.definition, of: new, from: local) }
-                    let undo = transaction.rollback(to: machine, in: state)
-                    try await vm.registry.settle(undo.commands, if: undo.preconditions, requestedBy: vm.requester) {
-                        $0.machines[machine.name]?.machine == machine
+                    var restored = machine
+                    if let local = vm.local {
+                        restored.definition = try await local.monitor.keepingAdditions(of: new, in: machine.definition)
                     }
-                    try vm.update { $0.machine = machine }
+                    let undo = transaction.rollback(to: restored, in: state)
+                    try await vm.registry.settle(undo.commands, if: undo.preconditions, requestedBy: vm.requester) { [restored] in
+                        $0.machines[machine.name]?.machine == restored
+                    }
+                    try vm.update { $0.machine = restored }
                 }
                 vm.local?.invalidateDevices()
                 try await vm.followDefinition()

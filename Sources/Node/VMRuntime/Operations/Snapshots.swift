@@ -251,7 +251,8 @@ package enum Snapshots {
             guard let details = details?[snapshot.name.rawValue] else { return snapshot }
             var snapshot = snapshot
             (snapshot.description, snapshot.memoryByteCount) = (details.description, details.memory?.byteCount)
-            if let changed = details.memory?.changedHardware(in: definition), !changed.isEmpty { snapshot.changedHardware = changed }
+            let reverted = definition.withHotAdded(details.memory?.hotAdded)
+            if let changed = details.memory?.changedHardware(in: reverted), !changed.isEmpty { snapshot.changedHardware = changed }
             return snapshot
         }
     }

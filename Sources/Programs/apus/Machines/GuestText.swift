@@ -14,6 +14,7 @@ enum GuestText {
             ),
             ("Guest host name", guest.hostName), ("Guest system", guest.operatingSystem), ("Guest kernel", guest.kernel),
         ]
+        if let unused = guest.unusedResources { rows.append(("Unused by guest", "\(unused). \(UnusedResources.remedy)")) }
         // Text from the guest is never a label, so it cannot imitate another row.
         for interface in guest.interfaces {
             rows.append(("Guest addresses", interface.addresses.map(\.description).joined(separator: ", ") + " on \(interface.name)"))

@@ -14,6 +14,9 @@ struct SetMachine: RemoteCommand {
             VM SETTINGS
               memory=4GiB  vcpus=2  cpu=MODEL  machine=TYPE  firmware=bios|uefi
               vnc=yes|no  onCrash=restart|stop  clock=utc|local
+              maxMemory=16GiB|none  maxVcpus=8|none
+                                     after the next start, memory and vcpus can be
+                                     raised up to these values while the VM runs
               pciLayout=bridge|root-ports
                                      bridge shortens the pause of a migration; a change
                                      can rename the guest's network interfaces
@@ -139,6 +142,21 @@ enum ChangeText {
         if let planned = after.planned {
             lines += planned.differences(from: after.machine.definition).map { "\($0), at the next start" }
         }
-        return (["\(name) was changed."] + lines.map { "  " + $0 }).joined(separator: "\n")
+        lines = ["\(name) was changed."] + lines.map { "  " + $0 }
+        return (lines + hotAddNotes(before: before, after: after)).joined(separator: "\n")
+    }
+
+    /// Explains why a new size waits for the next start, or where to see whether the guest uses it.
+    private static func hotAddNotes(before: VMStatus, after: VMStatus) -> [String] {
+        let (current, old) = (after.machine.definition, before.planned ?? before.machine.definition)
+        var notes: [String?] = []
+        if let pending = after.planned, after.savedAt == nil {
+            if pending.memoryMiB != old.memoryMiB { notes.append(current.hotAddObstacle(memoryMiB: pending.memoryMiB)) }
+            if pending.vcpus != old.vcpus { notes.append(current.hotAddObstacle(vcpus: pending.vcpus)) }
+        }
+        if current.hotAdded != nil, current.hotAdded != before.machine.definition.hotAdded {
+            notes.append("If the guest ignores the added hardware, `apus vm show \(current.name)` reports it after about 15 seconds.")
+        }
+        return notes.compactMap(\.self)
     }
 }

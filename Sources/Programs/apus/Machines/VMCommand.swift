@@ -134,6 +134,7 @@ struct VMCommand: AsyncParsableCommand {
                     "vCPUs",
                     "\(definition.vcpus), \(definition.cpuModel)" + (definition.cpuFeatures.map { " with " + abbreviatedList($0) } ?? "")
                 ),
+                ("Hot-add", hotAddLimits(definition)),
                 ("Machine type", definition.machineType),
                 (
                     "Firmware",

@@ -68,6 +68,8 @@ public struct GuestMemoryUsage: Hashable, Sendable, Codable {
     public var usedBytes: UInt64
     /// Memory that the guest's kernel manages, which is slightly less than the VM has.
     public var totalBytes: UInt64
+    /// ``totalBytes`` in MiB.
+    public var totalMiB: Int { Int(totalBytes >> 20) }
 
     /// Creates a usage from values that are already sanitized.
     public init(usedBytes: UInt64, totalBytes: UInt64) { (self.usedBytes, self.totalBytes) = (usedBytes, totalBytes) }
