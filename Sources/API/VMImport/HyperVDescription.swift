@@ -76,8 +76,8 @@ struct HyperVDescription {
             {
                 draft.leftOut.append(Remarks.vlan("\(tag)", adapter: draft.adapters.count))
             }
-            draft.adapters.append(
-                .init(mac: adapter["macaddress"] as? String, network: adapter["switchname"] as? String ?? adapter["name"] as? String ?? ""))
+            let network = adapter["switchname"] as? String ?? adapter["name"] as? String ?? ""
+            draft.adapters.append(.init(mac: adapter["macaddress"] as? String, network: network, model: .hyperV))
         }
         let media = objects("dvddrives").compactMap { $0["path"] as? String }.filter { !$0.isEmpty }
         if !media.isEmpty { draft.leftOut.append("The media in the CD drives are not imported: \(Remarks.list(media)).") }

@@ -45,7 +45,7 @@ enum HyperVExport {
             draft.leftOut.append(Remarks.guessedOrder(baseName(ordered[0].path)))
         }
         try fill(&draft, ordered[0].path, ordered[0].image, in: files)
-        draft.disks = ordered.enumerated().map { .init(name: "disk\($0 + 1)", image: .at($1.path)) }
+        draft.disks = ordered.enumerated().map { .init(name: "disk\($0 + 1)", image: .at($1.path), controller: .hyperV) }
         for path in inside where path.lowercased().hasSuffix(".json") && files.byteCount(of: path) ?? .max <= MachineImport.maximumByteCount
         {
             let data = try files.read(path, at: 0, count: MachineImport.maximumByteCount)
@@ -57,7 +57,7 @@ enum HyperVExport {
                 let found = unused.firstIndex { fileName($0).lowercased() == name.lowercased() }.map { unused.remove(at: $0) }
                 return disk(index, named: name, at: found, describedIn: path, in: files)
             }
-            for extra in unused { draft.disks.append(.init(name: "disk\(draft.disks.count + 1)", image: .at(extra))) }
+            for extra in unused { draft.disks.append(.init(name: "disk\(draft.disks.count + 1)", image: .at(extra), controller: .hyperV)) }
             break
         }
         return draft
@@ -69,7 +69,7 @@ enum HyperVExport {
     ) -> MachineDraft.Disk {
         let disk = "disk\(index + 1)"
         let hint = "\(quoted(name)) was not found. \(files.cure(for: disk, at: nil, beside: path))"
-        return .init(name: disk, image: found.map { .at($0) } ?? .missing(hint), source: name)
+        return .init(name: disk, image: found.map { .at($0) } ?? .missing(hint), source: name, controller: .hyperV)
     }
 
     /// What PowerShell printed, with the disks beside it.
@@ -104,7 +104,9 @@ enum HyperVExport {
     static func draft(disk: String, _ image: DiskFile, in files: some SourceFiles) throws(ImportProblem) -> MachineDraft {
         var draft = MachineDraft(path: disk, name: baseName(disk))
         try fill(&draft, disk, image, in: files)
-        draft.disks = [.init(name: "disk1", image: .at(disk))]
+        let isQCOW2 = try files.read(disk, at: 0, count: 4).starts(with: "QFI".utf8)
+        let controller: SourceController = image != .other ? .hyperV : isQCOW2 ? .qcow2Image : .unknown
+        draft.disks = [.init(name: "disk1", image: .at(disk), controller: controller)]
         return draft
     }
 

@@ -12,16 +12,19 @@ public struct ImportedMachine: Hashable, Sendable, Encodable {
     public var originals: [String: OriginalDisk]
     /// What of the source is left out or changed, and what to do about it: a sentence or two each.
     public var leftOut: [String]
+    /// Messages that state the selected disk buses and adapter models, and the reasons.
+    public var hardware: [String]
 
     public init(
         definition: VMDefinition, images: [String: String], missingImages: [String: String] = [:], originals: [String: OriginalDisk] = [:],
-        leftOut: [String] = []
+        leftOut: [String] = [], hardware: [String] = []
     ) {
         self.originals = originals
         self.definition = definition
         self.images = images
         self.missingImages = missingImages
         self.leftOut = leftOut
+        self.hardware = hardware
     }
 }
 
@@ -31,6 +34,10 @@ public struct ImportChoices: Hashable, Sendable {
     public var memoryMiB: Int?
     public var vcpus: Int?
     public var firmware: Firmware?
+    /// The bus of all disks; nil selects it from the source.
+    public var diskBus: DiskBus?
+    /// The model of all network adapters; nil selects it from the source.
+    public var adapterModel: AdapterModel?
     /// The nodes' bridge for each network of the source, by the name that it has there.
     public var bridges: [String: String] = [:]
     /// The bridge for networks that are not in ``bridges``; nil takes the one that is called as the network.

@@ -19,7 +19,7 @@ enum LibvirtDomain {
         firmware(system, &draft)
         processor(domain.first("cpu"), &draft)
         let devices = domain.first("devices")
-        for disk in devices?.all("disk") ?? [] { add(disk, to: &draft, in: files) }
+        for disk in devices?.all("disk") ?? [] { add(disk, on: controller(of: disk, among: devices), to: &draft, in: files) }
         for interface in devices?.all("interface") ?? [] { add(interface, to: &draft) }
         draft.vnc = devices?.first("graphics") != nil
         readSystem(of: domain, &draft)
@@ -35,6 +35,7 @@ enum LibvirtDomain {
         let knowsHyperV =
             domain.first("features")?.first("hyperv") != nil || clock?.all("timer").contains { $0["name"] == "hypervclock" } == true
         if name?.contains("microsoft") ?? knowsHyperV { draft.guest = .windows }
+        draft.isLegacyWindows = ["/win/xp", "/win/2k", "/win/2k3", "/win/2k3r2"].contains { name?.hasSuffix($0) == true }
         draft.isOtherSystem = name != nil && draft.guest == nil
         let offset = clock?["offset"] ?? "utc"
         if !["utc", "localtime"].contains(offset) {
@@ -97,7 +98,22 @@ enum LibvirtDomain {
         }
     }
 
-    private static func add(_ disk: MarkupElement, to draft: inout MachineDraft, in files: some SourceFiles) {
+    private static func controller(of disk: MarkupElement, among devices: MarkupElement?) -> SourceController {
+        let target = disk.first("target")
+        // Without a bus, libvirt infers it from the device name.
+        let buses: [Substring: String] = ["vd": "virtio", "hd": "ide", "sd": "scsi"]
+        let device = target?["dev"] ?? ""
+        let bus = target?["bus"] ?? buses[device.prefix(2)]
+        guard bus == "scsi" else { return SourceController(named: bus) }
+        let index = disk.first("address")?["controller"] ?? "0"
+        let controllers = devices?.all("controller").filter { $0["type"] == "scsi" } ?? []
+        let controller = controllers.first { ($0["index"] ?? "0") == index }
+        return SourceController(named: controller?["model"])
+    }
+
+    private static func add(
+        _ disk: MarkupElement, on controller: SourceController, to draft: inout MachineDraft, in files: some SourceFiles
+    ) {
         let target = disk.first("target")
         let name =
             AllowedNames.label(target?["dev"] ?? "", maximumLength: DefinitionRules.maximumDiskNameLength) ?? "disk\(draft.disks.count + 1)"
@@ -114,7 +130,7 @@ enum LibvirtDomain {
                 "The image is encrypted. Create an unencrypted copy with qemu-img convert, then specify its path: --disk \(name)=PATH")
             : image(source, of: name, draft.path, in: files)
         let place = source?["file"] ?? source?["dev"] ?? source?["volume"].map { (source?["pool"] ?? "") + "/" + $0 }
-        let new = MachineDraft.Disk(name: name, image: image, source: place, isVirtio: target?["bus"] == "virtio")
+        let new = MachineDraft.Disk(name: name, image: image, source: place, controller: controller)
         // The others keep their order behind it.
         if disk.first("boot")?["order"] == "1" { draft.disks.insert(new, at: 0) } else { draft.disks.append(new) }
     }
@@ -147,6 +163,7 @@ enum LibvirtDomain {
         let number = draft.adapters.count
         if let tag = interface.first("vlan")?.first("tag")?["id"] { draft.leftOut.append(Remarks.vlan(tag, adapter: number)) }
         draft.adapters.append(
-            .init(mac: interface.first("mac")?["address"], network: network, isVirtio: interface.first("model")?["type"] == "virtio"))
+            .init(mac: interface.first("mac")?["address"], network: network, model: SourceAdapter(named: interface.first("model")?["type"]))
+        )
     }
 }

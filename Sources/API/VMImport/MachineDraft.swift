@@ -20,14 +20,13 @@ struct MachineDraft {
         var source: String?
         /// As of ``OriginalDisk/checksum``.
         var checksum: String?
-        /// Whether the guest had it as a virtio block device before.
-        var isVirtio = false
+        var controller = SourceController.unknown
     }
     struct Adapter {
         var mac: String?
         /// As the source calls it.
         var network: String
-        var isVirtio = false
+        var model = SourceAdapter.unknown
     }
 
     let path: String
@@ -45,6 +44,8 @@ struct MachineDraft {
     var guest: GuestSystem?
     /// Whether its source says that it is another system than Windows.
     var isOtherSystem = false
+    /// Whether the guest is Windows Server 2003 or older, which has no SATA driver.
+    var isLegacyWindows = false
     var clock: GuestClock?
     var onCrash = CrashPolicy.restart
     var cloudInit: CloudInit?
@@ -77,6 +78,7 @@ struct MachineDraft {
         let names = names.compactMap { $0?.lowercased() }.filter { !$0.isEmpty }
         let isWindows = names.contains { $0.contains("windows") || ["win", "longhorn", "whistler"].contains(where: $0.hasPrefix) }
         guest = isWindows ? .windows : nil
+        isLegacyWindows = names.contains { $0.contains(/^whistler|win(?:dows)?[ _]?(?:server )?(?:xp|nt|net|2000|2003|95|98)/) }
         isOtherSystem = !isWindows && names.contains { $0.contains("linux") || !["other", "unknown"].contains(where: $0.hasPrefix) }
     }
 
@@ -123,6 +125,7 @@ struct MachineDraft {
             notes.append("CPU model \(quoted(cpuModel)) is not supported. The VM gets the best model that all nodes support.")
             definition.cpuModel = VMDefinitionFile.defaultCPUModel
         }
+        let hardware = selectHardware(for: &definition, choices)
         do { try DefinitionRules.check(definition, mayLackSizes: true) } catch {
             throw ImportProblem(path, "cannot be imported. " + error.problems.map(\.description).joined(separator: " "))
         }
@@ -133,9 +136,9 @@ struct MachineDraft {
                 guest, create that file first: grub-install --force-extra-removable
                 """)
         }
-        notes += driverNotes(disks)
         return ImportedMachine(
-            definition: definition, images: images.found, missingImages: images.missing, originals: images.originals, leftOut: notes)
+            definition: definition, images: images.found, missingImages: images.missing, originals: images.originals, leftOut: notes,
+            hardware: hardware)
     }
 
     // MARK: Parts
@@ -253,21 +256,6 @@ struct MachineDraft {
         let stem = AllowedNames.bridge(name, maximumLength: longest - 3) ?? "br"
         // There are fewer adapters than numbers.
         return (2...99).lazy.map { "\(stem)-\($0)" }.first { !others.contains($0) } ?? name
-    }
-
-    /// A guest that started from a virtio disk has the drivers for all of them.
-    private func driverNotes(_ disks: [Disk]) -> [String] {
-        if isOtherSystem { return [] }
-        if let first = disks.first, !first.isVirtio {
-            return [
-                """
-                Disk \(first.name) is now attached as a virtio device. Windows boots from it only with the virtio-win drivers. \
-                Install them in the source VM before you copy its disks.
-                """
-            ]
-        }
-        return adapters.contains { !$0.isVirtio }
-            ? ["The network adapters are now virtio devices. Windows needs the virtio-win network driver."] : []
     }
 
     /// Rounded up; what is too large stays so, for the rules to refuse.

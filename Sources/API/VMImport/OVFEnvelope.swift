@@ -7,6 +7,7 @@ struct OVFEnvelope {
     /// `ResourceType` of CIM_ResourceAllocationSettingData (DMTF DSP1041).
     private enum Resource {
         static let (processor, memory, network, floppy, cd, dvd, disk) = ("3", "4", "10", "14", "15", "16", "17")
+        static let ideController = "5"
         /// Controllers, and what every machine has anyway: IDE, SCSI, ports, storage, graphics, USB, and VirtualBox's number for sound.
         static let usual: Set = ["5", "6", "7", "8", "12", "13", "20", "21", "22", "23", "24", "35"]
     }
@@ -63,7 +64,7 @@ struct OVFEnvelope {
             case Resource.processor: draft.vcpus = quantity.map { Int(clamping: $0) } ?? draft.vcpus
             case Resource.memory: draft.memoryMiB = try memory(quantity, unit: item.text(of: "AllocationUnits"))
             case Resource.network: addAdapter(item)
-            case Resource.disk: addDisk(item)
+            case Resource.disk: addDisk(item, in: hardware)
             case Resource.cd, Resource.dvd, Resource.floppy, "1":
                 others.append(item.text(of: "ElementName") ?? item.text(of: "Caption") ?? "drive")
             case let type? where !Resource.usual.contains(type): others.append(item.text(of: "ElementName") ?? "resource \(type)")
@@ -101,15 +102,24 @@ struct OVFEnvelope {
         let own = box.indices.contains(draft.adapters.count) ? box[draft.adapters.count] : nil
         let address = item.text(of: "Address").flatMap { $0.contains(":") ? $0 : nil } ?? item.text(of: "MACAddress") ?? own?["MACAddress"]
         let kind = item.text(of: "ResourceSubType")?.lowercased()
-        // oVirt numbers the kinds.
-        let isVirtio = kind?.contains("virtio") == true || kind == "3" || own?["type"]?.lowercased() == "virtio"
+        let oVirtModels = ["0": "virtio", "1": "rtl8139", "2": "e1000", "3": "virtio"]
+        // VirtualBox writes the exact model only in its own section.
+        let model = SourceAdapter(named: own?["type"] ?? oVirtModels[kind ?? ""] ?? kind)
         if item.text(of: "AutomaticAllocation")?.lowercased() == "false" || own?["cable"] == "false" {
             draft.leftOut.append(Remarks.unplugged(adapter: draft.adapters.count))
         }
-        draft.adapters.append(.init(mac: address, network: item.text(of: "Connection") ?? "br0", isVirtio: isVirtio))
+        draft.adapters.append(.init(mac: address, network: item.text(of: "Connection") ?? "br0", model: model))
     }
 
-    private mutating func addDisk(_ item: MarkupElement) {
+    private static func controller(of disk: MarkupElement, in hardware: MarkupElement) -> SourceController {
+        guard let parent = disk.text(of: "Parent"),
+            let item = hardware.children.first(where: { ($0.text(of: "InstanceID") ?? $0.text(of: "InstanceId")) == parent })
+        else { return .unknown }
+        if item.text(of: "ResourceType") == Resource.ideController { return .supported(.ide) }
+        return SourceController(named: item.text(of: "ResourceSubType"))
+    }
+
+    private mutating func addDisk(_ item: MarkupElement, in hardware: MarkupElement) {
         let name = "disk\(draft.disks.count + 1)"
         // `ovf:/disk/ID` or `ovf:/file/ID`; VirtualBox leaves the scheme out.
         let parts = (item.text(of: "HostResource") ?? "").split(separator: "/").map(String.init)
@@ -120,9 +130,11 @@ struct OVFEnvelope {
         }
         let byteCount = size.flatMap { $0.overflow ? nil : $0.partialValue } ?? 0
         let reference = parts.dropLast().last == "file" ? parts.last : disk?["fileRef"]
-        let isVirtio = disk?["disk-interface"]?.lowercased() == "virtio"
+        // oVirt specifies the bus in the disk section.
+        let controller = disk?["disk-interface"].map { SourceController(named: $0) } ?? Self.controller(of: item, in: hardware)
         draft.disks.append(
-            .init(name: name, byteCount: byteCount, image: image(reference, of: name, byteCount), source: reference, isVirtio: isVirtio))
+            .init(name: name, byteCount: byteCount, image: image(reference, of: name, byteCount), source: reference, controller: controller)
+        )
     }
 
     private func image(_ reference: String?, of name: String, _ byteCount: UInt64) -> MachineDraft.Disk.Image {

@@ -111,12 +111,21 @@ enum ProxmoxConfiguration {
             let image = image(volume, of: key, isShared: isShared, draft.path, in: files)
             draft.disks.append(
                 .init(
-                    name: key, byteCount: size(properties["size"]), image: image, source: volume, isVirtio: key.hasPrefix("virtio")))
+                    name: key, byteCount: size(properties["size"]), image: image, source: volume, controller: controller(of: key, options)))
         }
         // `order=scsi0;net0`, or as it was written before Proxmox VE 6.3, in a key of its own.
         let order = (properties(options["boot"] ?? "")["order"]?.split(separator: ";").map(String.init) ?? []) + [options["bootdisk"] ?? ""]
         let rank = { (disk: MachineDraft.Disk) in order.firstIndex(of: disk.name) ?? order.count }
         draft.disks = draft.disks.enumerated().sorted { (rank($0.element), $0.offset) < (rank($1.element), $1.offset) }.map(\.element)
+    }
+
+    private static func controller(of disk: String, _ options: Options) -> SourceController {
+        switch kind(disk) {
+        case "scsi": SourceController(named: options["scsihw"] ?? "lsi")
+        // On Q35, Proxmox VE attaches IDE disks to the AHCI controller.
+        case "ide" where options["machine"]?.lowercased().contains("q35") == true: .supported(.sata)
+        case let bus: SourceController(named: bus)
+        }
     }
 
     private static func size(_ text: String?) -> UInt64 {
@@ -165,7 +174,7 @@ enum ProxmoxConfiguration {
             draft.adapters.append(
                 .init(
                     mac: model?.value ?? properties["macaddr"], network: properties["bridge"] ?? "vmbr0",
-                    isVirtio: (model?.key ?? properties["model"]) == "virtio"))
+                    model: SourceAdapter(named: model?.key ?? properties["model"])))
         }
     }
 
@@ -178,6 +187,7 @@ enum ProxmoxConfiguration {
         let system = options["ostype"]?.lowercased()
         let isWindows = system?.hasPrefix("w") ?? false
         draft.guest = isWindows && options["localtime"] != "0" ? .windows : nil
+        draft.isLegacyWindows = ["wxp", "w2k", "w2k3"].contains(system)
         draft.isOtherSystem = ["l24", "l26", "solaris"].contains(system)
         if !isWindows, options["localtime"] == "1" { draft.clock = .local }
         if let order = options["startup"] {
@@ -215,7 +225,8 @@ enum ProxmoxConfiguration {
     private static let read: Set = [
         "arch", "bios", "boot", "bootdisk", "cipassword", "ciuser", "cores", "cpu", "description", "efidisk", "ide", "ipconfig",
         "localtime", "machine",
-        "memory", "name", "nameserver", "net", "ostype", "sata", "scsi", "searchdomain", "smbios", "sockets", "sshkeys", "startup", "tags",
+        "memory", "name", "nameserver", "net", "ostype", "sata", "scsi", "scsihw", "searchdomain", "smbios", "sockets", "sshkeys",
+        "startup", "tags",
         "tpmstate", "unused", "vcpus", "vga", "virtio",
     ]
     /// The same of what a disk or an adapter has.
@@ -226,7 +237,7 @@ enum ProxmoxConfiguration {
         "/rerror",
         "/scsiblock", "/shared", "/ssd", "/werror",
         "acpi", "agent", "autostart", "balloon", "cdrom", "ciupgrade", "citype", "digest", "hotplug", "kvm", "meta", "migrate_downtime",
-        "migrate_speed", "numa", "onboot", "parent", "reboot", "rng", "runningcpu", "runningmachine", "scsihw", "serial", "smp", "snaptime",
+        "migrate_speed", "numa", "onboot", "parent", "reboot", "rng", "runningcpu", "runningmachine", "serial", "smp", "snaptime",
         "tablet",
         "tdf", "vmgenid", "vmstate", "vmstatestorage", "watchdog",
     ]

@@ -4,9 +4,8 @@ extension VMwareConfiguration {
     private static let read: Set = [
         "annotation", "bios.hddorder", "checkpoint.vmstate", "config.version", "displayname", "ethernet.address", "ethernet.addresstype",
         "ethernet.connectiontype", "ethernet.dvs.portgroupid", "ethernet.generatedaddress", "ethernet.networkname", "ethernet.present",
-        "ethernet.startconnected", "ethernet.vnet", "firmware", "guestos", "memsize", "numvcpus", "rtc.difffromutc",
-        "uefi.secureboot.enabled",
-        "uuid.bios", "virtualhw.version", "vtpm.present",
+        "ethernet.startconnected", "ethernet.virtualdev", "ethernet.vnet", "firmware", "guestos", "memsize", "numvcpus", "rtc.difffromutc",
+        "scsi.virtualdev", "uefi.secureboot.enabled", "uuid.bios", "virtualhw.version", "vtpm.present",
     ]
     /// The same of what is attached to a controller.
     private static let readParts: Set = ["devicetype", "filename", "mode", "present"]

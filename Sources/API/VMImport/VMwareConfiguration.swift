@@ -108,6 +108,13 @@ struct VMwareConfiguration {
 
     private static func name(_ device: String) -> String { device.replacing(":", with: "-") }
 
+    /// - Parameter device: The address of a disk, such as `scsi0:1`.
+    private func controller(of device: String) -> SourceController {
+        let bus = String(device.prefix { $0.isLetter })
+        let controller = String(device.prefix { $0 != ":" })
+        return SourceController(named: bus == "scsi" ? self[controller + ".virtualDev"] : bus)
+    }
+
     private func add(_ device: String, _ file: String, to draft: inout MachineDraft, in files: some SourceFiles) {
         let name = Self.name(device)
         // Windows has backslashes.
@@ -116,7 +123,8 @@ struct VMwareConfiguration {
         let flat = baseName(place) + "-flat.vmdk"
         let hint = "\(quoted(file)) was not found. \(files.cure(for: name, at: place, beside: draft.path))"
         let found = files.find(place, beside: draft.path) ?? files.find(flat, beside: draft.path)
-        draft.disks.append(.init(name: name, image: found.map { .at($0) } ?? .missing(hint), source: file))
+        draft.disks.append(
+            .init(name: name, image: found.map { .at($0) } ?? .missing(hint), source: file, controller: controller(of: device)))
         if self[device + ".mode"]?.lowercased().hasSuffix("nonpersistent") == true {
             draft.leftOut.append(
                 """
@@ -139,8 +147,10 @@ struct VMwareConfiguration {
             if self[device + ".startConnected"] != nil, !isTrue(device + ".startConnected") {
                 draft.leftOut.append(Remarks.unplugged(adapter: draft.adapters.count))
             }
-            draft.adapters.append(
-                .init(mac: self[device + ".addressType"]?.lowercased() == "static" ? own ?? given : given ?? own, network: network))
+            let mac = self[device + ".addressType"]?.lowercased() == "static" ? own ?? given : given ?? own
+            // VMware's default is the AMD PCnet adapter.
+            let model = SourceAdapter(named: self[device + ".virtualDev"] ?? "vlance")
+            draft.adapters.append(.init(mac: mac, network: network, model: model))
         }
     }
 }

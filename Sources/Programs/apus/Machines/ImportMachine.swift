@@ -37,6 +37,10 @@ struct ImportMachine: RemoteCommand {
     @Option(help: ArgumentHelp("The memory size, such as 4GiB.", valueName: "size"), transform: parseMemory) var memory: Int?
     @Option(help: ArgumentHelp("The number of vCPUs.", valueName: "number")) var vcpus: Int?
     @Option(help: "The firmware that the guest was installed with.") var firmware: FirmwareChoice?
+    @Option(help: ArgumentHelp("The bus of all disks. By default, Apus selects it from the source.", valueName: "bus"))
+    var diskBus: DiskBus?
+    @Option(help: ArgumentHelp("The model of all network adapters. By default, Apus selects it from the source.", valueName: "model"))
+    var adapterModel: AdapterModel?
     @Option(
         help: ArgumentHelp(
             "Map a source network to a bridge on the nodes. Without a network name, map all remaining networks. Can be repeated.",
@@ -186,6 +190,8 @@ struct ImportMachine: RemoteCommand {
         choices.name = name
         choices.memoryMiB = memory
         choices.vcpus = vcpus
+        choices.diskBus = diskBus
+        choices.adapterModel = adapterModel
         choices.firmware = firmware.map { $0 == .uefi ? .uefi : .bios }
         choices.imagesAreElsewhere = connection.node != nil
         for word in bridge {
@@ -218,6 +224,14 @@ struct ImportMachine: RemoteCommand {
             machine.missingImages[disk] = why(disk, path)
         }
     }
+}
+
+extension DiskBus: ExpressibleByArgument {
+    public init?(argument: String) { self.init(anyForm: argument) }
+}
+
+extension AdapterModel: ExpressibleByArgument {
+    public init?(argument: String) { self.init(anyForm: argument) }
 }
 
 private func parseMemory(_ text: String) throws -> Int {

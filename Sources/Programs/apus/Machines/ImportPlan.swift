@@ -28,8 +28,11 @@ struct ImportPlan {
             pairs.append(("Disk \(disk.name)", size + image))
         }
         for interface in definition.interfaces { pairs.append(("Interface \(interface.name)", "\(interface.mac) on \(interface.bridge)")) }
-        let notes = machine.leftOut.map { "\n- " + Self.visible($0) }.joined()
-        return Table.list(pairs) + (notes.isEmpty ? "" : "\n\nNot imported or changed:" + Paragraphs.wrapped(notes, to: width))
+        func section(_ title: String, _ messages: [String]) -> String {
+            let list = messages.map { "\n- " + Self.visible($0) }.joined()
+            return list.isEmpty ? "" : "\n\n\(title):" + Paragraphs.wrapped(list, to: width)
+        }
+        return Table.list(pairs) + section("Hardware", machine.hardware) + section("Not imported or changed", machine.leftOut)
     }
 
     /// The definition, with what else there is to know in comments: a file for `apus vm create`.
@@ -38,7 +41,8 @@ struct ImportPlan {
             machine.images[disk.name].map { " --image " + shellWord("\(disk.name)=\($0)") }
         }
         let missing = machine.missingImages.sorted { $0.key < $1.key }.map { "Disk \($0): \($1)" }
-        let comments = ["From \(path). Create it with: apus vm create FILE\(images.joined())"] + missing + machine.leftOut
+        let notes = machine.hardware + machine.leftOut
+        let comments = ["From \(path). Create it with: apus vm create FILE\(images.joined())"] + missing + notes
         return comments.map { "# " + Self.visible($0) + "\n" }.joined() + VMDefinitionFile.yaml(of: machine.definition)
     }
 

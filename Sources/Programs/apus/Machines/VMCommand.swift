@@ -19,7 +19,7 @@ struct VMCommand: AsyncParsableCommand {
         subcommands: [
             List.self, Show.self, CreateMachine.self, ImportMachine.self, Start.self, Stop.self, MachineConsole.self, MachineScreen.self,
             RestartMachine.self, ResetMachine.self, PauseMachine.self, ResumeMachine.self, SaveMachine.self,
-            SetMachine.self, EditMachine.self,
+            SetMachine.self, EditMachine.self, SwitchToVirtio.self,
             RenameMachine.self, CloneMachine.self, BackUpMachine.self, MoveDisks.self, ConvertDisks.self, DeleteDisk.self,
             SnapshotCommand.self,
             MigrateMachine.self, MoveMachine.self,
