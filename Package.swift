@@ -134,6 +134,9 @@ let package = Package(
         // By which files are known whole, and what manifests say of them.
         library("Clients/Checksums", [crypto]),
         library("Clients/DiskImages", ["ByteStreams", "Checksums", "Executors", "NBD", "NBDClient", "Processes", "UnixSockets"]),
+        // The libvirt and Proxmox VE hosts from which VMs are imported, and the transfer of their disks.
+        library("Clients/SourceHosts", ["Processes"]),
+        library("Clients/SourceDisks", ["DiskImages", "Executors", "Processes", "SourceHosts", crypto]),
         // The recovery points of a replica.
         library("Clients/RecoveryPoints", ["CZlib", "DiskImages", "Executors", crypto]),
         // Backups: repositories of restic, and disks as files that it copies.
@@ -161,7 +164,7 @@ let package = Package(
         // The files of `apus apply` and `apus export`.
         library("API/Manifests", ["ApplyRules", "ClusterAPI", "ClusterModel", "VMDefinitions", yams]),
         // Machines of other products: what they become here.
-        library("API/VMImport", ["Checksums", "ClusterModel", "VMDefinitions"]),
+        library("API/VMImport", ["Checksums", "ClusterModel", "SourceHosts", "VMDefinitions"]),
         library("API/ValidationReport", ["ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "Validation"]),
         library(
             "API/NodeClient",
@@ -313,7 +316,7 @@ let package = Package(
             "Sources/Programs/apus",
             [
                 "ByteStreams", "ClusterAPI", "ClusterModel", "DurableFiles", "EmulatedDisks", "Executors", "Lab", "NodeClient", "Processes",
-                "VMDefinitions", "VMImport", "Validation", "ValidationReport", argumentParser,
+                "SourceHosts", "VMDefinitions", "VMImport", "Validation", "ValidationReport", argumentParser,
             ]),
         program(
             "Sources/Programs/apusd",
@@ -375,6 +378,7 @@ let package = Package(
         tests("MemoryRelayTests", ["MemoryRelay", "NodeIdentity", "SeededRandom", "UnixSockets"]),
         tests("CloudInitSeedTests", ["CloudInitSeed", "ClusterModel", subprocess]),
         tests("DiskImagesTests", ["Checksums", "DiskImages", "Executors", "Processes", "SeededRandom", subprocess]),
+        tests("SourceDisksTests", ["DiskImages", "Processes", "SeededRandom", "SourceDisks", "SourceHosts"]),
         tests("RecoveryPointsTests", ["DiskImages", "RecoveryPoints", "SeededRandom"]),
         tests("ResticTests", ["ClusterModel", "DiskImages", "NBDClient", "Restic", subprocess]),
         tests("QMPTests", ["QMP", "UnixSockets", nioCore, nioPosix, subprocess]),

@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import Processes
+import SourceHosts
 import Synchronization
 import VMImport
 
@@ -12,14 +13,19 @@ final class DiskFetch: Sendable {
     private static let patience = Duration.seconds(600)
 
     let folder: String
-    private let host: OldHost
+    private let vm: SourceVM
     private let state = Mutex((disk: "", done: UInt64(0), all: UInt64(0)))
 
     /// - Parameter folder: Where the files are to be; made if it is not there.
-    init(from host: OldHost, into folder: String) throws {
-        self.host = host
+    init(from vm: SourceVM, into folder: String) throws {
+        self.vm = vm
         self.folder = folder
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+    }
+
+    /// The staging directory of a VM, unless the user specifies one.
+    static func defaultDirectory(for vm: SourceVM) -> String {
+        "/var/tmp/apus-import/" + String(vm.address.dropFirst(6).map { $0.isLetter || $0.isNumber || "-_.".contains($0) ? $0 : "-" })
     }
 
     /// For whoever watches.
@@ -29,13 +35,13 @@ final class DiskFetch: Sendable {
     }
 
     /// What the same command does after an interruption.
-    func next(_ source: OldHost.Files.Entry) -> String {
+    func next(_ source: SourceVM.Files.Entry) -> String {
         source.change.isEmpty
             ? "Run the same command again to copy this disk from the beginning" : "Run the same command again to resume the copy"
     }
 
     /// - Returns: Where the copy of a disk lies.
-    func fetch(_ path: String, of disk: String, _ source: OldHost.Files.Entry) async throws -> String {
+    func fetch(_ path: String, of disk: String, _ source: SourceVM.Files.Entry) async throws -> String {
         let file = folder + "/" + disk + "-" + (path.split(separator: "/").last.map(String.init) ?? "disk")
         var done: UInt64 = 0
         let notes = file + ".copied"
@@ -50,7 +56,7 @@ final class DiskFetch: Sendable {
         while done < source.byteCount {
             state.withLock { $0 = (disk, done, source.byteCount) }
             do { try await patiently { () async throws in try await copyPiece(of: path, to: file, from: done) } } catch let problem
-                as OldHost.Problem
+                as SourceError
             {
                 throw CommandFailure(
                     message: "The copy of disk \(disk) is incomplete: \(problem) \(next(source)). The partial copy is in \(folder).")
@@ -67,13 +73,13 @@ final class DiskFetch: Sendable {
     }
 
     /// - Throws: When disks are not as they were found before they were copied: the copies have a part of each state then.
-    func requireUnchanged(_ paths: some Sequence<String>, since found: OldHost.Machine) async throws {
-        let now = try await patiently { try await host.look() }
+    func requireUnchanged(_ paths: some Sequence<String>, since found: SourceVM.Description) async throws {
+        let now = try await patiently { try await vm.describe() }
         guard now.state == .off else {
             throw CommandFailure(
                 message:
                     """
-                    \(host.machine) was started on the source host while its disks were being copied. Shut it down and run the command \
+                    \(vm.name) was started on the source host while its disks were being copied. Shut it down and run the command \
                     again.
                     """
             )
@@ -82,7 +88,7 @@ final class DiskFetch: Sendable {
             throw CommandFailure(
                 message:
                     """
-                    \(path) changed on the source host during the copy. Either \(host.machine) was started, or another program uses that \
+                    \(path) changed on the source host during the copy. Either \(vm.name) was started, or another program uses that \
                     disk. No VM was created. Keep the VM off and run the command again to copy the disk from the beginning.
                     """
             )
@@ -92,7 +98,7 @@ final class DiskFetch: Sendable {
     private func patiently<Value>(_ body: () async throws -> Value) async throws -> Value {
         var firstLoss: ContinuousClock.Instant?
         while true {
-            do { return try await body() } catch let problem as OldHost.Problem where problem.isConnectionLost {
+            do { return try await body() } catch let problem as SourceError where problem.isTransient {
                 let begin = firstLoss ?? .now
                 firstLoss = begin
                 guard ContinuousClock.now - begin < Self.patience else { throw problem }
@@ -106,9 +112,10 @@ final class DiskFetch: Sendable {
         // `sparse` leaves out zeros: what an earlier try wrote behind `offset` must be gone.
         let write =
             "truncate -s \(offset) \(shellWord(file)) && dd of=\(shellWord(file)) bs=1M iflag=fullblock status=none seek=\(offset >> 20) conv=notrunc,sparse,fsync"
-        let result = try await ChildProcess("bash", ["-o", "pipefail", "-c", "\(host.line(read)) | { \(write); }"]).run()
+        let result = try await ChildProcess("bash", ["-o", "pipefail", "-c", "\(vm.host.shellCommand(running: read)) | { \(write); }"])
+            .run()
         guard !result.isSuccess else { return }
-        throw OldHost.Problem(result.errors.trimmingCharacters(in: .whitespacesAndNewlines), result.exitCode)
+        throw SourceError(result.errors.trimmingCharacters(in: .whitespacesAndNewlines), sshExitCode: result.exitCode)
     }
 
     /// Once a machine has its disks.

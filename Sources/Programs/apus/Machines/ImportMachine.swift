@@ -3,6 +3,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import NodeClient
+import SourceHosts
 import VMDefinitions
 import VMImport
 
@@ -60,7 +61,7 @@ struct ImportMachine: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        if let host = try OldHost(file) { return try await run(from: host, asking: client) }
+        if let host = try SourceVM(file, access: .interactive) { return try await run(from: host, asking: client) }
         let path = URL(fileURLWithPath: file).path
         var machine = try Self.machine(at: path, in: LocalFiles(), try choices())
         if connection.node != nil {
@@ -91,13 +92,13 @@ struct ImportMachine: RemoteCommand {
         try Question(text: question, refusal: "Nothing was created.", warning: plan.text(width: Console.width)).confirm()
     }
 
-    private func run(from host: OldHost, asking client: NodeClient) async throws {
+    private func run(from host: SourceVM, asking client: NodeClient) async throws {
         guard connection.node == nil else {
             throw CommandFailure(
                 message:
                     "An import over SSH copies the disks to the local host, so you must run it on a node: ssh NODE apus vm import \(file)")
         }
-        let found = try await host.look()
+        let found = try await host.describe()
         var machine = try Self.machine(at: found.path, in: found.files, try choices())
         let remote = self.found(machine)
         for (name, path) in remote.sorted(by: { $0.key < $1.key }) where found.files.entries[path]?.change.isEmpty == true {
@@ -126,22 +127,22 @@ struct ImportMachine: RemoteCommand {
             throw CommandFailure(
                 message:
                     """
-                    \(host.machine) is running on the source host, so copies of its disks would be inconsistent. Shut it down first. \
+                    \(host.name) is running on the source host, so copies of its disks would be inconsistent. Shut it down first. \
                     Nothing was created.
                     """
             )
-        case .asleep:
+        case .suspended:
             throw CommandFailure(
                 message:
                     """
-                    \(host.machine) is suspended on the source host: its memory is saved, and its disks are not in a consistent state. \
+                    \(host.name) is suspended on the source host: its memory is saved, and its disks are not in a consistent state. \
                     Start it, and then shut it down. Nothing was created.
                     """
             )
         }
         try Self.requireNew(machine.definition, among: try await client.machines().map(\.machine.definition))
         try confirm(plan)
-        let fetch = try DiskFetch(from: host, into: staging ?? "/var/tmp/apus-import/\(host.word)")
+        let fetch = try DiskFetch(from: host, into: staging ?? DiskFetch.defaultDirectory(for: host))
         for (name, path) in remote.sorted(by: { $0.key < $1.key }) {
             guard let source = found.files.entries[path] else { continue }
             machine.images[name] = try await OrderProgress.showing(
