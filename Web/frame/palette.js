@@ -75,6 +75,7 @@ const pages = [
   { label: 'Overview', icon: 'cluster', to: pageOf() },
   { label: 'VMs', icon: 'machine', to: pageOf('machines'), isForSome: true },
   { label: 'Deleted VMs', icon: 'machine', to: pageOf('deleted-machines'), isForSome: true },
+  { label: 'Imports', icon: 'machine', to: pageOf('imports') },
   { label: 'Nodes', icon: 'node', to: pageOf('nodes') },
   { label: 'Storage', icon: 'storage', to: pageOf('storage') },
   { label: 'Networks', icon: 'network', to: pageOf('networks') },

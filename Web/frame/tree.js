@@ -43,6 +43,7 @@ export function Tree() {
     leaf(pageOf(), 'cluster', `Cluster ${session.cluster}`),
     h(Branch, { icon: 'machine', label: 'VMs' },
       ofMachines,
+      item(pageOf('imports'), 'Imports'),
       item(pageOf('deleted-machines'), 'Deleted')),
     h(Branch, { icon: 'node', label: 'Nodes' },
       item(pageOf('nodes'), 'All nodes', count(cluster.nodes.size)),

@@ -1,4 +1,5 @@
 import { Silence, call, route } from './calls.js'
+import { order } from './orders.js'
 import { pause } from './pause.js'
 import { current } from './store.js'
 
@@ -16,13 +17,27 @@ const count = (/** @type {number} */ step) => {
 }
 
 /**
+ * Uploads a file. The task list shows the progress, a Cancel button and any error.
+ * @param {File} file
+ * @param {string} retryPage the page on which the user can repeat a failed upload
+ * @returns {Promise<string | undefined>} the path on the node; undefined if the upload failed or was canceled
+ */
+export function uploadAsTask(file, retryPage) {
+  const controller = new AbortController()
+  return order(`Uploading ${file.name}`, report => {
+    report({ cancel: () => controller.abort(), fraction: 0 })
+    return upload(file, report, controller.signal)
+  }, undefined, undefined, { again: retryPage })
+}
+
+/**
  * Sends a file to the node, and goes on after every break: also when the same file is chosen again later.
  * @param {File} file
  * @param {(progress: { fraction?: number, step?: string }) => void} report
  * @param {AbortSignal} signal gives it up
  * @returns {Promise<string | undefined>} where it is on the node; undefined when it was given up
  */
-export async function upload(file, report, signal) {
+async function upload(file, report, signal) {
   count(1)
   try {
     let [last, failures] = [-1, 0]

@@ -280,6 +280,38 @@ interface ImageStatus {
   volume: string
 }
 
+interface ImportHost {
+  access: 'ready' | 'unknown-host-key' | 'changed-host-key' | 'denied'
+  hostKey?: string  // Fingerprint of an unknown or changed host key. Verify it, and send it with the next request.
+  node: string
+  publicKey: string  // SSH key of the node. Add it to authorized_keys on the source host.
+  vms: ({ name: string, source: string, state: 'stopped' | 'running' | 'suspended' })[]  // Empty unless access is ready.
+}
+
+interface ImportPreview {
+  definition: VMDefinition  // A disk of size 0 gets the size of its image.
+  hardware: string[]  // Selected disk buses and adapter models, with reasons.
+  images: Record<string, string>  // Source path of each disk.
+  networks: { bridge: string, name: string }[]
+  problems: string[]  // Why the import would be rejected. Empty if it can start.
+  sourceState?: 'stopped' | 'running' | 'suspended'  // Absent for a file.
+  warnings: string[]  // Settings that are omitted or changed.
+}
+
+interface ImportStatus {
+  cutoverSeconds?: number  // Time from the detection of the source's power-off until the VM had started.
+  endedAt?: string
+  isWarm: boolean
+  name: string  // Name of the new VM.
+  node: string
+  phase: 'copying' | 'ready' | 'cutting-over' | 'finishing' | 'canceling' | 'completed' | 'canceled' | 'failed' | 'rolled-back'
+  problem?: string  // Last error. An import that has not ended retries automatically.
+  source: string
+  startedAt: string
+  syncedAt?: string  // Start of the last complete pass over the disks.
+  task?: ClusterTask  // Step and progress. Absent after the import has ended.
+}
+
 interface KeptBackup {
   date: string  // Point in time of the backup.
   id: string  // ID of the restic snapshot.

@@ -1,5 +1,6 @@
 import { createMachine } from '../actions/cluster.js'
 import { configurationActions } from '../actions/configuration.js'
+import { importVMs } from '../actions/imports.js'
 import { machineActions } from '../actions/machines.js'
 import { Page } from '../frame/page.js'
 import { h, memo, useDeferredValue, useMemo, useState } from '../parts/element.js'
@@ -61,7 +62,7 @@ export function Machines() {
     title: 'VMs', isFull: true, shell: tag ? `apus vm list --tag ${tag}` : 'apus vm list',
     subject: chosen.length === 0 ? 'VMs' : chosen.length === 1 ? nameOf(chosen[0]) : counted(chosen.length, 'VM'),
     note: chosen.length === 0 ? 'Select VMs to see their actions.' : chosen.length > 1 ? some(chosen.map(nameOf)) : undefined,
-    actions: [...chosen.length ? machineActions(chosen, session) : [], [createMachine(cluster, session), ...configurationActions(session)]],
+    actions: [...chosen.length ? machineActions(chosen, session) : [], [createMachine(cluster, session), importVMs(cluster, session), ...configurationActions(session)]],
   },
     h(Heading, { title: 'VMs' }),
     h('div.toolbar',

@@ -17,6 +17,7 @@ import { CreateCluster } from '../wizards/create-cluster.js'
 import { CreateMachine } from '../wizards/create-machine.js'
 import { Drain } from '../wizards/drain.js'
 import { Fencing } from '../wizards/fencing.js'
+import { ImportVMs } from '../wizards/import.js'
 import { Move } from '../wizards/move.js'
 import { MoveDisks } from '../wizards/move-disks.js'
 import { MoveStopped } from '../wizards/move-stopped.js'
@@ -41,6 +42,7 @@ import { Balance } from './balance.js'
 import { DeletedMachines } from './deleted-machines.js'
 import { Events } from './events.js'
 import { FencingOrder } from './fencing-order.js'
+import { Imports } from './imports.js'
 import { Machine } from './machine.js'
 import { MachineBackups } from './machine-backups.js'
 import { Machines } from './machines.js'
@@ -68,6 +70,7 @@ import { WhatIf } from './what-if.js'
  */
 const guarded = {
   'add-image': ['administrator', 'add images'],
+  import: ['administrator', 'import VMs'],
   'add-node': ['administrator', 'add nodes'],
   'add-volume': ['administrator', 'create volumes'],
   'add-ceph-volume': ['administrator', 'create volumes'],
@@ -200,6 +203,8 @@ export function pageAt([place = '', name, part], query) {
     case 'move': return h(Move, { query })
     case 'move-stopped': return h(MoveStopped, { names: query.getAll('machines') })
     case 'create-machine': return h(CreateMachine)
+    case 'import': return h(ImportVMs)
+    case 'imports': return h(Imports)
     case 'add-image': return h(AddImage)
     case 'add-node': return h(AddNode)
     case 'add-volume': return h(AddVolume)

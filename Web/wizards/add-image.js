@@ -5,7 +5,7 @@ import { route } from '../state/calls.js'
 import { useImages } from '../state/images.js'
 import { order } from '../state/orders.js'
 import { useStore } from '../state/store.js'
-import { upload } from '../state/upload.js'
+import { uploadAsTask } from '../state/upload.js'
 import { imageNameOf, isOperatorName, longestImageName } from '../words/names.js'
 import { quoted } from '../words/shell.js'
 import { VolumeField } from './volume-field.js'
@@ -74,10 +74,6 @@ const starts = { here: /./, web: /^https?:\/\/./i, node: /^\/./ }
  * @param {(path: string) => Promise<unknown>} make
  */
 async function send(file, make) {
-  const end = new AbortController()
-  const path = await order(`Uploading ${file.name}`, report => {
-    report({ cancel: () => end.abort(), fraction: 0 })
-    return upload(file, report, end.signal)
-  }, undefined, undefined, { again: pageOf('add-image') })
+  const path = await uploadAsTask(file, pageOf('add-image'))
   if (path) await make(path)
 }

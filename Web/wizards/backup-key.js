@@ -18,5 +18,5 @@ export function EncryptionKeys() {
 }
 
 /** @param {{ label: string, value: string }} props */
-const KeyLine = ({ label, value }) => h('p.shell-line', h('bdi', label), h('code', value),
+export const KeyLine = ({ label, value }) => h('p.shell-line', h('bdi', label), h('code', value),
   navigator.clipboard && h('button.button.is-slim', { onClick: () => navigator.clipboard.writeText(value) }, 'Copy'))

@@ -1,0 +1,29 @@
+import { h, together } from '../parts/element.js'
+import { ComplaintList } from '../parts/lists.js'
+import { linkLabel } from '../state/adapters.js'
+import { bytes, counted, listed, mebibytes } from '../words/numbers.js'
+
+/**
+ * The VM that an import creates, with its errors and warnings.
+ * @param {{ entry: import('../state/import-form.js').ImportEntry, problems: string[] }} props
+ */
+export function ImportPlan({ entry: { label, preview }, problems }) {
+  /** @param {'bad' | 'warning'} tone @param {string[]} messages */
+  const itemsOf = (tone, messages) => messages.map(what => ({ tone, what }))
+  const items = [...itemsOf('bad', problems), ...itemsOf('warning', preview?.warnings ?? [])]
+  return together(
+    h('h3', h('bdi', label)),
+    preview && h(Summary, { preview }),
+    items.length > 0 && h('div.warnings', h(ComplaintList, { items })))
+}
+
+/** @param {{ preview: ImportPreview }} props */
+function Summary({ preview: { definition, networks, hardware } }) {
+  const { name, vcpus, memoryMiB, firmware, disks } = definition
+  return h('dl.facts',
+    h('dt', 'Name'), h('dd', name),
+    h('dt', 'Hardware'), h('dd', `${counted(vcpus, 'vCPU')}, ${mebibytes(memoryMiB)}, ${Object.keys(firmware)[0].toUpperCase()}`),
+    h('dt', 'Disks'), h('dd', listed(disks.map(disk => `${disk.name} (${disk.byteCount ? bytes(disk.byteCount) : 'size of its image'})`)) || 'None'),
+    h('dt', 'Networks'), h('dd', listed(networks.map(({ name, bridge }) => `${name || 'Unnamed network'} to ${linkLabel(bridge)}`)) || 'None'),
+    hardware.length > 0 && together(h('dt', 'Devices'), h('dd', hardware.map((reason, index) => h('p', { key: index }, reason)))))
+}

@@ -1,0 +1,56 @@
+import { h, together } from '../parts/element.js'
+import { ChoiceField, TextField, optionsOf } from '../parts/fields.js'
+import { linkLabel } from '../state/adapters.js'
+import { sourceNetworks } from '../state/import-form.js'
+import { useCluster } from '../state/store.js'
+import { nameProblem } from './machine-hardware.js'
+import { VolumeField } from './volume-field.js'
+import { Problem } from './wizard.js'
+
+/** @typedef {import('../state/import-form.js').ImportEntry} ImportEntry */
+/** @typedef {import('../state/import-form.js').ImportOverrides} ImportOverrides */
+
+/**
+ * The volume and the network mapping of all VMs, and the settings of each VM.
+ * @param {import('./import-source.js').FormProps & { entries: ImportEntry[], destinations: string[] }} props
+ */
+export function ImportSettings({ form, set, entries, destinations }) {
+  const networks = sourceNetworks(entries)
+  const options = destinations.map(link => /** @type {[string, string]} */ ([link, linkLabel(link)]))
+  return together(
+    h('div.fields', h(VolumeField, { value: form.volume, set: volume => set({ volume }) })),
+    networks.length > 0 && together(
+      h('h3', 'Network mapping'),
+      h('p', options.length ? 'Select a destination for each source network.' : 'No network is available on all nodes. Create a network first.'),
+      h('div.fields', networks.map(network => h(ChoiceField, {
+        key: network, label: network || 'Unnamed network', value: form.bridges.get(network) ?? '', options: [['', 'Select a network'], ...options],
+        set: bridge => set({ bridges: new Map(form.bridges).set(network, bridge) }),
+      })))),
+    entries.map(entry => {
+      const overrides = form.overrides.get(entry.source) ?? {}
+      return h(VMSettings, {
+        key: entry.source, entry, overrides, set: part => set({ overrides: new Map(form.overrides).set(entry.source, { ...overrides, ...part }) }),
+      })
+    }))
+}
+
+/** @param {{ entry: ImportEntry, overrides: ImportOverrides, set: (part: ImportOverrides) => void }} props */
+function VMSettings({ entry: { label, preview, error }, overrides, set }) {
+  const name = overrides.name ?? preview?.definition.name ?? ''
+  const problem = nameProblem(name, useCluster())
+  /** @param {keyof ImportOverrides} key @param {string} label @param {[string, string][]} options */
+  const choice = (key, label, options) =>
+    h(ChoiceField, { label, value: overrides[key] ?? '', set: value => set({ [key]: value }), options: [['', 'Automatic'], ...options] })
+  return together(
+    h('h3', h('bdi', label)),
+    h(Problem, { text: error }),
+    h('div.fields', { role: 'group', 'aria-label': label },
+      h(TextField, { label: 'Name', hint: problem, value: name, set: name => set({ name }), attributes: { 'aria-invalid': Boolean(problem) } }),
+      h(TextField, {
+        label: 'Memory (GiB)', unit: 'GiB', value: overrides.memoryGiB ?? '', set: memoryGiB => set({ memoryGiB }),
+        attributes: { placeholder: 'Same as source' },
+      }),
+      choice('firmware', 'Firmware', [['bios', 'BIOS'], ['uefi', 'UEFI']]),
+      choice('diskBus', 'Disk bus', optionsOf(['virtio', 'virtio-scsi', 'sata', 'pvscsi', 'ide'])),
+      choice('adapterModel', 'Adapter model', optionsOf(['virtio', 'e1000e', 'vmxnet3', 'e1000']))))
+}
