@@ -16,6 +16,9 @@ actor ClusterLoads: NodeComponent {
     private let meter: LoadMeter
     private let archive: LoadArchive
     private var means = LoadMeans(at: Date())
+    /// The memory usage of VMs has its own file, because the format holds only three values per object.
+    private let memoryArchive: LoadArchive
+    private var memoryMeans = LoadMeans(at: Date())
     /// When the nodes were asked last, and what they answered.
     private var asked: (at: ContinuousClock.Instant, answers: Task<[NodeLoad], Never>)?
 
@@ -25,6 +28,7 @@ actor ClusterLoads: NodeComponent {
         self.storage = storage
         meter = LoadMeter(of: environment.configuration.node)
         archive = LoadArchive(path: environment.configuration.directories.state + "/load", logger: environment.logger)
+        memoryArchive = LoadArchive(path: environment.configuration.directories.state + "/load-memory", logger: environment.logger)
     }
 
     func own() async throws(APIError) -> LoadAccount {
@@ -54,6 +58,7 @@ actor ClusterLoads: NodeComponent {
             await pause(about: LoadMeter.interval)
         }
         await archive.record(means.values, at: Date())
+        await memoryArchive.record(memoryMeans.values, at: Date())
     }
 
     private func keep() async {
@@ -64,8 +69,11 @@ actor ClusterLoads: NodeComponent {
             means = LoadMeans(at: now)
             for (id, values) in await registry.state?.taken ?? [:] { ended.0.add(values, of: id) }
             await archive.record(ended.0.values, at: ended.1)
+            await memoryArchive.record(memoryMeans.values, at: ended.1)
+            memoryMeans = LoadMeans(at: now)
         }
         means.add(account)
+        for vm in account.last.machines { memoryMeans.add([Double(vm.usedMemoryBytes)], of: vm.definition.id) }
     }
 
     /// What this node measured itself.
@@ -76,12 +84,16 @@ actor ClusterLoads: NodeComponent {
         // The newest step is not over.
         let end = Date() - Double(LoadArchive.fine.stepSeconds)
         let count = min(max(hours * 3_600 / ring.stepSeconds, 1), ring.count)
-        let values = await archive.values(of: id, from: ring, until: end).suffix(count)
+        var values = await archive.values(of: id, from: ring, until: end).suffix(count).map { $0 ?? [] }
+        if figures.count > LoadArchive.valueCount {
+            let memory = await memoryArchive.values(of: id, from: ring, until: end).suffix(count)
+            for (step, used) in memory.enumerated() where !values[step].isEmpty { values[step] += used ?? [] }
+        }
         return LoadHistory(
             beginsAt: Date(timeIntervalSince1970: Double((ring.step(at: end) - count + 1) * ring.stepSeconds)),
             stepSeconds: ring.stepSeconds,
             curves: figures.enumerated().map { number, figure in
-                .init(figure: figure, values: values.map { $0.map { Self.rounded($0[number]) } ?? LoadHistory.Curve.unknown })
+                .init(figure: figure, values: values.map { number < $0.count ? Self.rounded($0[number]) : LoadHistory.Curve.unknown })
             })
     }
 

@@ -18,6 +18,10 @@ struct LoadSample: Sendable {
         var processID: Int32
         var residentBytes: UInt64
         var counts: [UsageCounts.Counter: UInt64]
+        var guestMemoryBytes: UInt64?
+
+        /// The usage that the guest reports, or else the host memory of its QEMU, up to the size of the VM.
+        var usedMemoryBytes: UInt64 { guestMemoryBytes ?? min(residentBytes, UInt64(definition.memoryMiB) << 20) }
     }
 }
 
@@ -49,7 +53,8 @@ extension LoadSample {
                 }
                 for export in exports?[machine.definition.id] ?? [] { counts.merge(export.counts) { $1 } }
                 return Machine(
-                    definition: machine.definition, processID: machine.processID, residentBytes: process.residentBytes, counts: counts)
+                    definition: machine.definition, processID: machine.processID, residentBytes: process.residentBytes, counts: counts,
+                    guestMemoryBytes: machine.guestMemoryBytes)
             })
     }
 

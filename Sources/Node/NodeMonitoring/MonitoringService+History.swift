@@ -43,7 +43,7 @@ extension MonitoringService {
         let state = await registry.state
         if id == state?.identity?.id { return [.memory] }
         let isVolume = state?.disks.values.contains { if case .clusterSharedVolume(id, _) = $0.use { true } else { false } }
-        return isVolume == true ? [.room] : [.cpu, .disks, .network]
+        return isVolume == true ? [.room] : [.cpu, .disks, .network, .memory]
     }
 
     public func capacity() async throws(APIError) -> [CapacityWarning] {

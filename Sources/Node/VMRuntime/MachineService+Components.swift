@@ -78,4 +78,6 @@ extension MachineService {
 package struct MeasuredMachine: Sendable {
     package var definition: VMDefinition
     package var processID: Int32
+    /// The memory that the guest uses; nil without a balloon driver.
+    package var guestMemoryBytes: UInt64?
 }

@@ -5,7 +5,7 @@ public struct LoadHistory: Hashable, Sendable, Codable {
     public enum Figure: String, Hashable, Sendable, Codable, CaseIterable {
         /// 0 to 1, as ``NodeLoad/cpu`` and ``MachineLoad/cpu``.
         case cpu
-        /// Bytes in use on a node; bytes that the running machines of a cluster were given.
+        /// Bytes in use on a node or in a VM; bytes that the running machines of a cluster were given.
         case memory
         /// Bytes a second that a machine reads and writes.
         case disks

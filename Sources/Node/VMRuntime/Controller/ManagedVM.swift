@@ -46,8 +46,11 @@ extension ManagedVM {
 
     /// Its QEMU, if it runs here and belongs here. One that is on its way here is still told of by its source.
     var measured: MeasuredMachine? {
-        guard let local, stored.incoming == nil, isHere else { return nil }
-        return MeasuredMachine(definition: stored.machine.definition, processID: local.process.processID)
+        get async {
+            guard let local, stored.incoming == nil, isHere else { return nil }
+            let used = await local.guestInfo.memory?.usedBytes
+            return MeasuredMachine(definition: stored.machine.definition, processID: local.process.processID, guestMemoryBytes: used)
+        }
     }
 
     /// The memory that is committed to the VM, in MiB, and its process ID; nil unless it has a QEMU or waits for its dependencies.
