@@ -263,7 +263,8 @@ let package = Package(
             "Node/VMBackup",
             [
                 "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "EmulatedDisks", "Executors", "Membership",
-                "NodeClient", "NodeContext", "NodeHost", "NodeStorage", "QEMU", "QMP", "Restic", "SharedDisks", "VMDefinitions",
+                "NodeClient", "NodeContext", "NodeHost", "NodeStorage", "Processes", "QEMU", "QMP", "Restic", "SharedDisks",
+                "VMDefinitions",
                 "VMProcess", "VMRuntime", logging,
             ]),
         library(

@@ -51,7 +51,7 @@ struct AccessTableTests {
         // They name no file that a plan of an administrator's does not name.
         let harmless = [
             Endpoints.cancelBackup.description, Endpoints.backupPlans.description, Endpoints.runBackupPlan.description,
-            Endpoints.keptBackups.description, Endpoints.protectionImpact.description,
+            Endpoints.keptBackups.description, Endpoints.protectionImpact.description, Endpoints.backUpNow.description,
         ].map(\.description)
         for endpoint in sensitive where !harmless.contains(endpoint.description) {
             #expect(endpoint.role == .administrator, "\(endpoint)")

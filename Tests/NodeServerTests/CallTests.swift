@@ -24,7 +24,7 @@ struct CallTests {
                 let expected: Reply = try await server.node.routes.handle(call)
                 #expect(try Self.isEqual(reply, expected), "\(endpoint)")
             }
-            for endpoint in FakeNode.endpoints where ![.lines, .webSocket].contains(endpoint.replyForm) {
+            for endpoint in FakeNode.endpoints where ![.lines, .webSocket, .file].contains(endpoint.replyForm) {
                 let body = try Samples.first(of: endpoint.request ?? NoContent.self)
                 try await check(endpoint, body, endpoint.reply)
             }

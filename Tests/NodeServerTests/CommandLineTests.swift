@@ -60,7 +60,8 @@ struct CommandLineTests {
             ("events notify ops --mail-server x --mail-from a@x --mail-to b@x --user u", "--password-file"),
             ("events notify ops --severity loud", "information"), ("events notify ops --follow", "--follow"),
             ("vm console web --escape ]", "ctrl-a"), ("vm console web --escape ^m", "another key"), ("vm console web --json", "--json"),
-            ("vm backup web", "backup web DIRECTORY"), ("vm backup web /srv --cancel", "--cancel"),
+            ("vm backup web /srv --plan nightly", "--plan"), ("backup restore web --in-place --as old", "--in-place"),
+            ("vm backup web /srv --cancel", "--cancel"),
             ("vm screen web --listen 0.0.0.0:5901", "ssh -L"), ("vm screen web --open --listen 5901", "not both"),
         ])
     func usage(line: String, text: String) async throws {

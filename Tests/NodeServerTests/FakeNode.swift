@@ -83,6 +83,7 @@ actor FakeNode {
 
     private static let scripted: [Route<FakeNode>] = [
         Route(Endpoints.backUpMachine) { try await $0.backUp($1.name()) },
+        Route(Endpoints.downloadFiles) { _, _ in FileReply(path: #filePath) },
         Route(Endpoints.cancelBackup) { try await $0.cancelBackup(of: $1.name()) },
         Route(Endpoints.cancelMigration) { node, _ in await node.cancelMigration() },
         Route(Endpoints.clusterStatus) { node, _ in await node.report },

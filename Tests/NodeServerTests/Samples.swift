@@ -69,6 +69,7 @@ enum Samples {
     static let hostNetworkRequest = HostNetworkRequest(take: "bond0", isPlan: true)
     static let hostNetwork = HostNetworkReport(node: n1, steps: ["ip link set dev bond0 up"], networks: network.nodes)
     static let restoreFiles = RestoreFilesRequest(machine: web, at: moment, paths: ["/etc"], folder: "/root/web", fileSystem: "/dev/sdb1")
+    static let download = PreparedDownload(id: id, machine: web, fileName: "hosts", byteCount: 9, expiresAt: moment)
     static let restoredFiles = RestoredFiles(backup: keptBackup, node: n1, folder: "/root/web")
     static let verifyBackup = VerifyBackupRequest(machine: web, at: moment, port: 22, address: IPNetwork("192.0.2.7"), seconds: 60)
     static let verification = BackupVerification(
@@ -403,6 +404,8 @@ enum Samples {
             backupRequest,
             [backupPlan], setBackupPlan, BackupKey(key: Secret("fir-tree")), [keptBackup], restoreBackup, restoreFiles, restoredFiles,
             impactRequest, impact,
+            BackUpNowRequest(), InPlaceRestoreRequest(id: "17bd3c92"), PrepareDownloadRequest(machine: web, paths: ["/etc"]),
+            download, [download],
             planPreview, backupSelection, keptBackup, repository, [repository], repositoryAccess, repositoryProbe, removeRepository,
             checkRepository, recoverCluster,
             verifyBackup, verification, [network], network.network, hostNetworkRequest, hostNetwork,

@@ -20,6 +20,7 @@ extension Response {
     /// 204 for what says nothing but that it is done.
     static func reply(_ value: some Encodable, to caller: Caller) throws(APIError) -> Response {
         let value = try caller.visible(value)
+        if let file = value as? FileReply { return try .attachment(file) }
         if let page = value as? MetricsPage {
             return Response(
                 status: .ok, headers: [.contentType: MetricsPage.contentType], body: ResponseBody(byteBuffer: ByteBuffer(string: page.text))

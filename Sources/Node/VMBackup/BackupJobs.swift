@@ -26,7 +26,12 @@ struct RepositoryJobs: BackupJobs, NodeComponent {
     let verifier: BackupVerifier
     let checker: RepositoryChecker
 
-    func backUp(_ turn: BackupOrder) async throws(APIError) { try await machines.backUp(turn.machine, by: turn.plan) }
+    func backUp(_ turn: BackupOrder) async throws(APIError) {
+        let user = await registry.state?.backups?.plans[turn.plan]?.run?.requestedBy ?? Requester.name
+        do { try await Requester.$name.withValue(user) { try await machines.backUp(turn.machine, by: turn.plan) } } catch {
+            throw translate(error, while: "Backing up \(turn.machine)")
+        }
+    }
 
     func verify(_ turn: BackupOrder) async throws {
         guard let id = await registry.state?.machines[turn.machine]?.machine.definition.id else { return }

@@ -132,9 +132,19 @@ extension BackupService {
         let names = request.paths.map { $0.split { "/\\".contains($0) }.last }
         guard Set(names).count == names.count else {
             throw error(
-                .invalid, "Two of the paths have the same file name and would collide in \(request.folder). Restore them separately.")
+                .invalid, "Two of the paths have the same file name and would overwrite each other. Restore them separately.")
         }
         return try await fileRestorer.restore(backup(of: request.machine, at: request.at, id: request.id), request)
+    }
+
+    func prepareDownload(_ request: PrepareDownloadRequest) async throws(APIError) -> PreparedDownload {
+        do {
+            return try await downloads.prepare(for: request.machine) { directory in
+                var files = RestoreFilesRequest(machine: request.machine, paths: request.paths, folder: directory)
+                (files.id, files.fileSystem) = (request.id, request.fileSystem)
+                _ = try await restoreFiles(files)
+            }
+        } catch { throw translate(error, while: "Preparing the download") }
     }
 
     public func verifyBackup(_ request: VerifyBackupRequest) async throws(APIError) -> BackupVerification {

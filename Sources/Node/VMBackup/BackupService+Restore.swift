@@ -34,8 +34,7 @@ extension BackupService {
             throw error(
                 .refused,
                 "A VM named \(name) already exists. Restore the backup under another name: apus backup restore "
-                    + "\(request.machine) --as \(name)-old. Or delete the VM first. "
-                    + "You can undelete it later with `apus vm restore \(name) --as NEW-NAME`.")
+                    + "\(request.machine) --as \(name)-old. To replace the disks of \(name), use --in-place.")
         }
         let found = try await backup(of: request.machine, at: request.at, id: request.id)
         // The restore can purge the deleted VM to get its space.

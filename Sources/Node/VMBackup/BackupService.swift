@@ -13,6 +13,7 @@ package struct BackupService: ClusterComponent {
     let catalog: BackupCatalog
     let verifier: BackupVerifier
     let fileRestorer: FileRestorer
+    let downloads: DownloadStore
     let checker: RepositoryChecker
     private let storage: StorageAccess
     private let volumes: VolumeAccess
@@ -29,6 +30,7 @@ package struct BackupService: ClusterComponent {
         catalog = BackupCatalog(environment: environment)
         verifier = BackupVerifier(environment: environment, host: host, storage: storage) { try await machines.availableMemoryMiB() }
         fileRestorer = FileRestorer(environment: environment, host: host)
+        downloads = DownloadStore(directory: environment.configuration.directories.state + "/downloads", logger: environment.logger)
         checker = RepositoryChecker(environment: environment)
     }
 
@@ -36,6 +38,7 @@ package struct BackupService: ClusterComponent {
     package func run() async {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await verifier.clearAway() }
+            group.addTask { await downloads.run() }
             let jobs = RepositoryJobs(environment: environment, machines: machines, catalog: catalog, verifier: verifier, checker: checker)
             group.addTask { await BackupCoordinator(log: context, jobs: jobs, clock: SystemClock(), logger: logger).run() }
         }

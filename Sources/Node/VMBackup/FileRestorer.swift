@@ -26,6 +26,9 @@ actor FileRestorer: NodeComponent {
         }
         isBusy = true
         defer { isBusy = false }
+        let paths = String(abbreviatedList(request.paths.map(\.debugDescription)).prefix(500))
+        recordEvent(
+            request.machine, "A file restore from backup \(found.kept.summary) was started by \(requester): \(paths).", .information)
         // Only so that the helper gets a user of its own, as a machine does. No machine is called so.
         let claim = MachineFolder(path: configuration.directories.runtime + "/machines/.files")
         let (scratch, target) = (configuration.directories.state + "/files", request.folder)

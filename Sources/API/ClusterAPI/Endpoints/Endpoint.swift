@@ -70,6 +70,8 @@ public struct EndpointDescription: Sendable, CustomStringConvertible {
         case redirection
         /// ``MetricsPage/contentType``.
         case text
+        /// The content of a ``FileReply``, as an attachment.
+        case file
 
         /// Whether the reply is described by a type.
         public var hasType: Bool { self == .json || self == .lines || self == .text }

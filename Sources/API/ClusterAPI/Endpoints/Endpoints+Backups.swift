@@ -39,6 +39,27 @@ extension Endpoints {
         .post, "/v1/cluster/backups/restore-files", "Restore files from a backup to a directory on this node", for: .operators,
         role: .administrator, deadline: transferDeadline, isCancelable: true,
         task: { request, _ in "Restoring files of \(request.machine)" }, taskSubject: { $0.machine.rawValue })
+    /// Responds when the backup is complete.
+    public static let backUpNow = Endpoint<BackUpNowRequest, NoContent>(
+        .post, "/v1/machines/{name}/backups", "Back up a VM now to the repositories of its backup plans", for: .operators,
+        deadline: transferDeadline, isCancelable: true, task: { "Backing up \($1)" })
+    /// Powers off the VM when the new disks are ready.
+    public static let restoreInPlace = Endpoint<InPlaceRestoreRequest, VMStatus>(
+        .post, "/v1/machines/{name}/backups/restore", "Restore a VM in place, and keep the replaced disks as a deleted VM",
+        for: .operators, role: .administrator, deadline: transferDeadline, isCancelable: true, task: { "Restoring \($1) in place" })
+    /// Only the node that handles the request offers the download.
+    public static let prepareDownload = Endpoint<PrepareDownloadRequest, PreparedDownload>(
+        .post, "/v1/restored-files", "Restore files from a backup for download from this node", for: .operators, role: .administrator,
+        deadline: transferDeadline, isCancelable: true, task: { request, _ in "Restoring files of \(request.machine)" },
+        taskSubject: { $0.machine.rawValue })
+    /// Newest first.
+    public static let preparedDownloads = Endpoint<NoContent, [PreparedDownload]>(
+        .get, "/v1/restored-files", "List the restored files that this node offers for download", for: .operators, role: .administrator,
+        deadline: .seconds(5))
+    /// Can be repeated until the download expires.
+    public static let downloadFiles = Endpoint<NoContent, FileReply>(
+        .get, "/v1/restored-files/{id}", "Download restored files", for: .operators, role: .administrator, deadline: transferDeadline,
+        replies: .file)
     /// A guest that does not respond is a result, not an error.
     public static let verifyBackup = Endpoint<VerifyBackupRequest, BackupVerification>(
         .post, "/v1/cluster/backups/verify", "Verify a backup: boot it in an isolated network and wait for the guest to respond",

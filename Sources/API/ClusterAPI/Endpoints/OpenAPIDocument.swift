@@ -105,7 +105,7 @@ public struct OpenAPIDocument: Hashable, Sendable, Codable, Described {
     private static func status(of form: EndpointDescription.ReplyForm) -> String {
         switch form {
         case .none: "204"
-        case .json, .lines, .text: "200"
+        case .json, .lines, .text, .file: "200"
         case .webSocket: "101"
         case .redirection: "303"
         }
@@ -122,6 +122,7 @@ public struct OpenAPIDocument: Hashable, Sendable, Codable, Described {
                     "One JSON value per line. The schema describes one line. An error is sent as the last line. Skip empty lines.",
                 "content": content("application/x-ndjson", .oneOf([.reference(endpoint.reply), .reference(APIError.self)])),
             ])
+        case .file: .object(["description": "The file.", "content": content(BinaryContent.contentType, BinaryContent.schema)])
         case .redirection: .object(["description": "Redirect to the URL in the Location header."])
         case .webSocket:
             .object([

@@ -27,11 +27,15 @@ package struct BackupParts: Sendable {
 extension MachineMaker {
     /// The machine has the UUID and MAC addresses that it had, unless another one has them now.
     ///
-    /// - Parameter isLazy: Its disks are thin, and get what the backup has while it runs.
-    func create(_ name: VMName, from found: FoundBackup, volume: String?, isLazy: Bool) async throws(APIError) -> VMStatus {
+    /// - Parameters:
+    ///   - isLazy: Its disks are thin, and get what the backup has while it runs.
+    ///   - isStaging: The VM only holds the disks for an in-place restore. It gets a new UUID and no tags.
+    func create(
+        _ name: VMName, from found: FoundBackup, volume: String?, isLazy: Bool, isStaging: Bool = false
+    ) async throws(APIError) -> VMStatus {
         let others = await machineStatuses().map(\.machine)
         let stored = await registry.state?.knownMachines ?? []
-        let id = found.restoredID(among: stored + others.map(\.definition))
+        let id = isStaging ? UUID() : found.restoredID(among: stored + others.map(\.definition))
         return try await begin(name, id) { (progress) async throws(APIError) in
             do {
                 return try await found.repository.reading(found.backup, at: self.configuration.restoringPlace(of: id)) { open in
@@ -39,6 +43,7 @@ extension MachineMaker {
                     var definition = known
                     (definition.name, definition.id) = (name, id)
                     if macConflict(of: definition, among: others) != nil { definition = known.copy(named: name, id: id) }
+                    if isStaging { definition.tags = nil }
                     var parts = BackupParts(variables: try await open.variables())
                     if isLazy, !definition.disks.isEmpty {
                         for index in definition.disks.indices { definition.disks[index].isThin = true }

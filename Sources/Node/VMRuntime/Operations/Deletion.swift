@@ -42,9 +42,7 @@ package enum Deletion {
             let inLog = state.machines[name],
             inLog.machine.definition.id == id
         else { return false }
-        if !purges, let oldest = state.deletedMachines?.first, (state.deletedMachines ?? []).count >= Self.deletedLimit {
-            try await vm.allocator.change(.discard(machine: oldest.machine.definition.id))
-        }
+        if !purges { try await enforceLimit(vm) }
         if inLog.desired == .running { try await vm.registry.want(.stopped, of: name, requestedBy: vm.requester) }
         let commands: [ClusterCommand] = [.shelveMachine(machine: name, epoch: inLog.epoch)] + (purges ? [.discardMachine(id: id)] : [])
         try await Job.completing(Endpoints.deleteMachine.description, Endpoints.purgeMachine.description, subject: name) {
@@ -54,6 +52,12 @@ package enum Deletion {
         }
         try await vm.forget()
         return true
+    }
+
+    /// Purges the oldest deleted VM if the cluster cannot keep another one.
+    static func enforceLimit(_ vm: isolated some VMHandle) async throws {
+        guard let deleted = await vm.registry.state?.deletedMachines, deleted.count >= deletedLimit else { return }
+        try await vm.allocator.change(.discard(machine: deleted[0].machine.definition.id))
     }
 
     /// Deletes the VM and frees its space. Every step is idempotent, and the VM is marked incomplete until the last one.

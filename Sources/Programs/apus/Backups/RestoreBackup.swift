@@ -56,7 +56,10 @@ struct RestoreBackup: RemoteCommand {
             The VM starts immediately, and its disks are restored in the background as thin disks. With --stopped, the disks are restored \
             first and keep their original type (thin or thick).
 
-            An existing VM is never overwritten. Restore under a different name with --as, or delete the existing VM first. If the \
+            --in-place powers off an existing VM and replaces its disks and hardware. The VM keeps its UUID, tags and protection. The \
+            replaced disks and their snapshots are kept as a deleted VM, so the volume needs space for both.
+
+            Otherwise, the command creates a VM. Use --as to specify another name. If the \
             original VM still exists, the restored VM gets new MAC addresses. If its guest has a static IP address, use --stopped and \
             connect the VM to another bridge before you start it.
 
@@ -68,6 +71,7 @@ struct RestoreBackup: RemoteCommand {
 
             EXAMPLES
               apus backup restore web1
+              apus backup restore web1 --in-place
               apus backup restore web1 --as web1-old --at "yesterday 18:00" --stopped
               apus backup restore web1 --id 17bd3c92
               apus backup restore web1 --files /etc/nginx --files /var/www --to /root/web1
@@ -76,8 +80,12 @@ struct RestoreBackup: RemoteCommand {
     @OptionGroup var backup: BackupChoice
     @Option(name: .customLong("as"), help: "Restore the VM under this name. (default: the original name)", transform: VMName.parse) var new:
         VMName?
-    @Option(help: ArgumentHelp("The volume for the disks. (default: the volume with the most free space)", valueName: "label"))
+    @Option(
+        help: ArgumentHelp(
+            "The volume for the disks. (default: the one with the most free space; with --in-place, the current one)", valueName: "label"))
     var volume: String?
+    @Flag(help: "Replace the disks of the existing VM, and keep them as a deleted VM.") var inPlace = false
+    @Flag(help: "Do not ask for confirmation of --in-place.") var yes = false
     @Flag(help: "Restore the disks completely, and do not start the VM.") var stopped = false
     @Option(help: ArgumentHelp("Restore this file or directory of the guest. Can be repeated.", valueName: "path")) var files: [String] = []
     @Option(help: ArgumentHelp("An empty directory on the node for the restored files.", valueName: "directory"), completion: .directory)
@@ -90,6 +98,7 @@ struct RestoreBackup: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
+        if inPlace, new != nil || !files.isEmpty { throw ValidationError("--in-place cannot be combined with --as or --files.") }
         guard files.isEmpty == (to == nil) else { throw ValidationError("--files and --to must be used together.") }
         if files.isEmpty, fileSystem != nil { throw ValidationError("--file-system requires --files.") }
         if !files.isEmpty, new != nil || volume != nil || stopped {
@@ -98,6 +107,7 @@ struct RestoreBackup: RemoteCommand {
     }
 
     func run(asking client: NodeClient) async throws {
+        if inPlace { return try await restoreInPlace(client) }
         let name = new ?? backup.machine
         let selected = try await backup.select(asking: client, restoringAs: to == nil ? name : nil)
         if let to { return try await copyFiles(of: selected, to: try connection.pathOnNode(to), client) }
@@ -114,6 +124,22 @@ struct RestoreBackup: RemoteCommand {
                 : "\(name) is running on \(status.owner?.rawValue ?? "-"). Its disks are being restored in the background. "
                     + "To see the progress, run: apus vm show \(name)"
         }
+    }
+
+    private func restoreInPlace(_ client: NodeClient) async throws {
+        let name = backup.machine
+        let current = try await client.machine(name).machine.definition
+        let selected = try await backup.select(asking: client)
+        if let id = selected.machineID, id != current.id { Console.warn(["This backup belongs to a different VM (UUID \(id))."]) }
+        if !yes { try Question(text: "Power off \(name) and replace its disks?", refusal: "\(name) was not restored.").confirm() }
+        let request = InPlaceRestoreRequest(id: selected.id, volume: volume, start: !stopped)
+        if detach.isSet { return try show(detached: await client.start(Endpoints.restoreInPlace, name, body: request)) }
+        let status = try await OrderProgress.showingTask { try await client.call(Endpoints.restoreInPlace, name, body: request) }
+        let result =
+            stopped
+            ? "\(name) was restored. Start it with: apus vm start \(name)"
+            : "\(name) is running. Its disks are being restored in the background."
+        try show(status) { result + "\nThe replaced disks are kept until their space is needed. See: apus vm list --deleted" }
     }
 
     private func copyFiles(of selected: KeptBackup, to folder: String, _ client: NodeClient) async throws {

@@ -1,3 +1,5 @@
+import Foundation
+
 /// What the cluster knows of backups that are made by themselves.
 public struct PlannedBackups: Hashable, Sendable, Codable {
     /// The key of new repositories. It stays when the last plan goes: the backups are still there.
@@ -35,6 +37,8 @@ public struct BackupRun: Hashable, Sendable, Codable {
     /// When it was to begin. One that somebody has asked for: when he did.
     public var due: WallTime
     public var beganAt: WallTime
+    /// The user who started the run; nil for a scheduled run. From level 21 on.
+    public var requestedBy: String?
     /// Those whose turn comes, by name.
     public var left: [VMName]
     public var doneCount = 0
@@ -96,6 +100,9 @@ public enum BackupChange: Hashable, Sendable, Codable {
     case recordVerification(plan: BackupPlanName, machine: VMName, problem: String?)
     /// A machine's disks have all of the backup that it was started from, durably.
     case endRestore(machine: VMName, origin: BackupOrigin)
+    /// Gives a stopped VM the disks of the VM `staging` and a new definition. `staging` becomes a deleted VM with the replaced disks.
+    /// `note` is the text of the event.
+    case restoreInPlace(definition: VMDefinition, staging: UUID, note: String)
     case endRun(plan: BackupPlanName, problem: String?)
     /// Adds a repository or updates its record. Its check result stays unless the ID changes.
     case setRepository(location: String, repository: BackupRepository, login: BackupLogin?)
@@ -107,6 +114,7 @@ public enum BackupChange: Hashable, Sendable, Codable {
     /// The configuration level that the change needs.
     public var level: Int {
         switch self {
+        case .restoreInPlace: ClusterState.hardwareLevel
         case .setPlan(let plan, _, nil): plan.level
         case .recordCheck(_, let check) where check.fallbacks != nil: ClusterState.protectionLevel
         case .setRepository(_, let repository, _) where repository.s3 != nil: ClusterState.recoveryLevel

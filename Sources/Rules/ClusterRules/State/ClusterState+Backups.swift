@@ -35,6 +35,7 @@ extension ClusterState {
             guard inLog.machine.origin == origin else { throw .invalidSetting("\(name) is not being restored from that backup.") }
             machines[name]?.machine.origin = nil
             recordEvent(.vmRestored, node: inLog.owner, vm: name, at: place)
+        case .restoreInPlace(let definition, let staging, let note): try restoreInPlace(definition, from: staging, note: note, at: place)
         case .endRun(let name, let problem): try endBackups(by: name, problem, at: place)
         }
     }
@@ -81,6 +82,7 @@ extension ClusterState {
         }
         let left = machines.values.filter { $0.isBackedUpByPlans && record.plan.includes($0.machine.definition) }.map(\.name)
         backups?.plans[name]?.run = BackupRun(due: due, beganAt: place.time, left: left.sorted())
+        if hasLevel(Self.hardwareLevel), place.requestedBy?.isEmpty == false { backups?.plans[name]?.run?.requestedBy = place.requestedBy }
     }
 
     private mutating func recordBackup(
@@ -132,6 +134,8 @@ extension ClusterState {
         backups?.plans[name]?.run?.endedAt = place.time
         backups?.plans[name]?.run?.left = []
         backups?.plans[name]?.run?.problem = problem
+        var place = place
+        place.requestedBy = run.requestedBy ?? place.requestedBy
         let failed = run.failed.isEmpty ? nil : run.failed.map(\.rawValue).eventField
         recordEvent(
             .backupRunFinished, run.failed.isEmpty ? .information : .warning,

@@ -1,0 +1,80 @@
+import ClusterModel
+import Foundation
+
+/// Backs up one VM outside the schedule of its plans.
+public struct BackUpNowRequest: Hashable, Sendable, Codable {
+    /// nil for every plan that includes the VM.
+    public var plan: BackupPlanName?
+
+    /// Creates a request.
+    public init(plan: BackupPlanName? = nil) { self.plan = plan }
+}
+
+/// Replaces the disks and hardware of an existing VM with those of a backup.
+public struct InPlaceRestoreRequest: Hashable, Sendable, Codable {
+    /// A backup ID; see ``BackupSelection/id``.
+    public var id: String
+    /// nil for the volume of the VM's first disk.
+    public var volume: String?
+    /// See ``RestoreBackupRequest/start``.
+    public var start: Bool?
+
+    /// Creates a request.
+    public init(id: String, volume: String? = nil, start: Bool? = nil) { (self.id, self.volume, self.start) = (id, volume, start) }
+}
+
+/// Selects files in a backup for a download. The fields are those of ``RestoreFilesRequest``.
+public struct PrepareDownloadRequest: Hashable, Sendable, Codable {
+    public var machine: VMName
+    public var id: String?
+    public var paths: [String]
+    public var fileSystem: String?
+
+    /// Creates a request; by default for the newest backup.
+    public init(machine: VMName, id: String? = nil, paths: [String], fileSystem: String? = nil) {
+        (self.machine, self.id, self.paths, self.fileSystem) = (machine, id, paths, fileSystem)
+    }
+}
+
+/// Restored files that a node offers for download.
+public struct PreparedDownload: Hashable, Sendable, Codable {
+    public var id: UUID
+    /// The VM that the files belong to.
+    public var machine: VMName
+    /// The name of a single file, or of a `.tar.gz` archive.
+    public var fileName: String
+    public var byteCount: UInt64
+    /// When the node deletes the file.
+    public var expiresAt: Date
+
+    /// Describes a download.
+    public init(id: UUID, machine: VMName, fileName: String, byteCount: UInt64, expiresAt: Date) {
+        (self.id, self.machine, self.fileName, self.byteCount, self.expiresAt) = (id, machine, fileName, byteCount, expiresAt)
+    }
+}
+
+/// The result of a handler whose response is the content of a local file.
+public struct FileReply: Hashable, Sendable, Codable {
+    /// The client receives only the last component.
+    public var path: String
+
+    /// Creates a reply.
+    public init(path: String) { self.path = path }
+}
+
+extension BackUpNowRequest: Described {
+    public static var notes: [String: Note] { ["plan": "Absent for every plan that includes the VM."] }
+}
+extension InPlaceRestoreRequest: Described {
+    public static var notes: [String: Note] {
+        [
+            "id": "A backup ID, or at least 8 characters of it.", "volume": "Volume label. Absent for the volume of the VM's first disk.",
+            "start": "If true, start the VM immediately with thin disks. Otherwise, the disks are copied first and the VM is left stopped.",
+        ]
+    }
+}
+extension PrepareDownloadRequest: Described {
+    public static var notes: [String: Note] { ["id": "Absent for the newest backup.", "paths": "Paths as they appear in the guest."] }
+}
+extension PreparedDownload: Described {}
+extension FileReply: Described {}
