@@ -9,7 +9,7 @@ struct ConsoleCoverageTests {
         "backup add": "Create plan…", "backup check": "Check repository…", "backup key": "Show encryption key",
         "backup list": "Backups of", "backup restore": "Restore as a new VM",
         "backup remove": "Remove plan…", "backup run": "Back up now", "backup show": "Last backup",
-        "cluster auto-balance": "Automatic balancing…",
+        "audit": "Audit log", "cluster auto-balance": "Automatic balancing…",
         "cluster backup": "Download configuration", "cluster balance": "Balance VMs…", "cluster create": "Create cluster…",
         "cluster destroy": "Destroy cluster…", "cluster fencing": "Fencing order…",
         "cluster memory": "Memory overcommit…",

@@ -3,6 +3,7 @@ import ClusterModel
 import Foundation
 import NodeService
 import NodeValidation
+import Synchronization
 import Validation
 
 /// Stands for the node service behind the API: answers with samples and remembers what it was asked.
@@ -69,6 +70,7 @@ actor FakeNode {
     private(set) var requesters: [String?] = []
     /// The notes in the event log, with their authors.
     private(set) var notes: [String] = []
+    nonisolated let auditRecords = Mutex<[AuditRecord]>([])
 
     /// The endpoints of the real components.
     static let endpoints = NodeService.routes.map(\.endpoint) + ValidationService.routes.map(\.endpoint)
@@ -78,7 +80,9 @@ actor FakeNode {
         let calls = Self.endpoints.filter { $0.replyForm != .webSocket }.map { endpoint in
             Route<FakeNode>(untyped: endpoint) { try await $0.answer($1) }
         }
-        return RouteTable(calls + Route.channels { try await $0.openChannel($1, of: $2, isPassedOn: $3) }, of: self)
+        var table = RouteTable(calls + Route.channels { try await $0.openChannel($1, of: $2, isPassedOn: $3) }, of: self)
+        table.audit = { record in self.auditRecords.withLock { $0.append(record) } }
+        return table
     }
 
     private static let scripted: [Route<FakeNode>] = [

@@ -70,6 +70,8 @@ enum Samples {
     static let hostNetwork = HostNetworkReport(node: n1, steps: ["ip link set dev bond0 up"], networks: network.nodes)
     static let restoreFiles = RestoreFilesRequest(machine: web, at: moment, paths: ["/etc"], folder: "/root/web", fileSystem: "/dev/sdb1")
     static let download = PreparedDownload(id: id, machine: web, fileName: "hosts", byteCount: 9, expiresAt: moment)
+    static let auditRecord = AuditRecord(
+        time: moment, user: "anna", address: nil, request: "DELETE /v1/machines/web", action: "Deleting web", result: "done")
     static let restoredFiles = RestoredFiles(backup: keptBackup, node: n1, folder: "/root/web")
     static let verifyBackup = VerifyBackupRequest(machine: web, at: moment, port: 22, address: IPNetwork("192.0.2.7"), seconds: 60)
     static let verification = BackupVerification(
@@ -404,6 +406,7 @@ enum Samples {
             backupRequest,
             [backupPlan], setBackupPlan, BackupKey(key: Secret("fir-tree")), [keptBackup], restoreBackup, restoreFiles, restoredFiles,
             impactRequest, impact,
+            AuditQuery(text: "anna", limit: 50), AuditReport(records: [auditRecord], warnings: []),
             BackUpNowRequest(), InPlaceRestoreRequest(id: "17bd3c92"), PrepareDownloadRequest(machine: web, paths: ["/etc"]),
             download, [download],
             planPreview, backupSelection, keptBackup, repository, [repository], repositoryAccess, repositoryProbe, removeRepository,

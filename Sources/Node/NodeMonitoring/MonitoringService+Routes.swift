@@ -15,6 +15,8 @@ extension MonitoringService {
         Route(Endpoints.tasks) { service, _ in try await service.tasks() },
         Route(Endpoints.ownTaskHistory) { service, _ in await service.ownTaskHistory() },
         Route(Endpoints.taskHistory) { service, _ in try await service.taskHistory() },
+        Route(Endpoints.auditLog) { try await $0.searchAuditLogs($1.body) },
+        Route(Endpoints.ownAuditLog) { await $0.auditLog.search($1.body) },
         Route(Endpoints.metrics) { service, _ in try await service.metrics() },
     ]
 }

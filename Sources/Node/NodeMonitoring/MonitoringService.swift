@@ -17,6 +17,7 @@ package struct MonitoringService: NodeComponent {
     let storage: StorageAccess
     let sampler: ClusterLoads
     let taskLog: TaskLog
+    let auditLog: AuditLog
     let peerTasks = PeerTasks()
     /// The last inventory of the shared disks. The storage layer logs why it cannot be read.
     let disksSeen = RefreshingCache<[SharedDiskStatus]>()
@@ -38,6 +39,7 @@ package struct MonitoringService: NodeComponent {
         sampler = ClusterLoads(environment: environment, machines: machines, storage: storage)
         let configuration = environment.configuration
         taskLog = TaskLog(path: configuration.directories.state + "/tasks.json", node: configuration.node, logger: environment.logger)
+        auditLog = AuditLog(path: configuration.directories.state + "/audit.log", node: configuration.node, logger: environment.logger)
         recoverTasks()
     }
 
@@ -53,6 +55,7 @@ package struct MonitoringService: NodeComponent {
         for category in [Job.Category.recovery, .background] { await jobs.stop(category) }
         await disksSeen.close()
         await sampler.close()
+        await toItsEnd { await auditLog.flush() }
     }
 
     public func load() async throws(APIError) -> NodeLoad { try await sampler.own().load }

@@ -44,6 +44,7 @@ struct Apus: AsyncParsableCommand {
             EventsCommand.self,
             TasksCommand.self,
             TaskCommand.self,
+            AuditCommand.self,
             LoadCommand.self,
             UserCommand.self,
             DiskCommand.self,

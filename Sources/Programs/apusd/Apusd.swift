@@ -79,6 +79,7 @@ struct Apusd: AsyncParsableCommand {
                 machines: node.machineOperations))
         var routes = RouteTable(NodeService.routes, of: node)
         routes.add(ValidationService.routes, of: validation)
+        routes.audit = { [node] in node.audit($0) }
         var fallbacks: [String] = []
         if case .local(let settings) = content {
             fallbacks = [settings.addresses.cluster2, configuration.ownAddress.migration].compactMap(\.self)

@@ -3,6 +3,8 @@ import ClusterModel
 /// Routes that are bound to their components. The server dispatches requests to it, and can call it like a client.
 public struct RouteTable: EndpointCaller {
     private var byEndpoint: [String: Route<Void>] = [:]
+    /// Receives the audit records of the server. It must not block.
+    public var audit: (@Sendable (AuditRecord) -> Void)?
 
     /// Binds routes to a component.
     public init<Component>(_ routes: [Route<Component>], of component: Component) { add(routes, of: component) }

@@ -38,4 +38,6 @@ struct APIContext: RequestContext {
 /// The body that a user with a tag-limited role has sent; nil while it is not decoded.
 final class RequestText: Sendable {
     let text = Mutex<String?>("")
+    /// The title of the request's task, for the audit log.
+    let title = Mutex<String?>(nil)
 }

@@ -27,6 +27,7 @@ extension Routes {
             throw caller.visible(error)
         }
 
+        audit(kind.endpoint, context, by: caller, isForwarded: isPassedOn, outcome: .success(101))
         let (logger, start) = (context.logger, ContinuousClock.now)
         let about: Logger.Metadata = ["vm": "\(name)", "caller": "\(caller)"]
         logger.info("\(kind) opened", metadata: about)

@@ -31,6 +31,7 @@ extension Routes {
         register(endpoint, router, logged: Body.self == NoteEventRequest.self ? .debug : nil) { request, scope in
             let body: Body = try await self.body(of: request, for: endpoint, from: scope)
             let call = scope.call.with(body: body as any Sendable)
+            scope.body.title.withLock { $0 = endpoint.task?(call)?.title }
             let answer: @Sendable () async throws -> Reply = { try await route.handle(call, in: scope) }
             return try await respond(to: request, call, from: scope.caller, answer)
         }

@@ -111,12 +111,18 @@ struct Routes {
                 guard now == caller else { throw APIError(.signedOut, "Your permissions have changed. Send the request again.") }
                 return now
             }
+            func record(_ outcome: Result<Int, any Error>) {
+                audit(
+                    endpoint, context, by: caller, isForwarded: requester != nil, title: scope.body.title.withLock { $0 }, outcome: outcome)
+            }
             do {
                 let response = try await Requester.$name.withValue(requester) { try await answer(request, scope) }
+                record(.success(response.status.code))
                 context.logger.log(
                     level: success ?? level, "\(endpoint.summary)", metadata: entry("took", "\(ContinuousClock.now - start)"))
                 return response
             } catch {
+                record(.failure(error))
                 context.logger.log(level: level, "\(endpoint.summary): rejected or failed", metadata: entry("error", "\(error)"))
                 // An invalid request has reached no VM, so its error can only repeat the request.
                 guard let body = scope.body.text.withLock({ $0 }) else { throw error }

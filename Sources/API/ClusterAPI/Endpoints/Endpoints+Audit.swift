@@ -1,0 +1,32 @@
+extension Endpoints {
+    /// `apus audit`.
+    public static let auditLog = Endpoint<AuditQuery, AuditReport>(
+        .post, "/v1/audit/search", "Search the audit logs of all nodes, newest first", for: .operators, role: .administrator,
+        deadline: .seconds(45), isRepeatable: true, maxRequestBytes: 4 << 10)
+    /// One node's part of ``auditLog``.
+    public static let ownAuditLog = Endpoint<AuditQuery, AuditReport>(
+        .post, "/v1/peer/audit/search", "Search the audit log of this node", for: .peers, deadline: .seconds(30), isRepeatable: true)
+
+    /// GET requests that return guest data or secrets.
+    fileprivate static let auditedReads: [EndpointDescription] = [
+        screen.description, serial.description, downloadFiles.description, lastVerification.description, backUpCluster.description,
+        backupKey.description, export.description, evidence.description,
+    ]
+    /// POST requests that change nothing, and the chunks of an upload, whose start is recorded.
+    fileprivate static let unauditedPosts: [EndpointDescription] = [
+        planMigration.description, planMigrations.description, planSiteMove.description, planSiteFailover.description, whatIf.description,
+        protectionImpact.description, previewBackupPlan.description, selectBackup.description, auditLog.description,
+        addToUpload.description,
+    ]
+}
+
+extension EndpointDescription {
+    /// Whether the audit log records the requests. It records a new POST or DELETE endpoint by default.
+    public var isAudited: Bool {
+        switch method {
+        case .get: Endpoints.auditedReads.contains { $0.path == path }
+        case .post: !Endpoints.unauditedPosts.contains { $0.path == path }
+        case .delete: true
+        }
+    }
+}

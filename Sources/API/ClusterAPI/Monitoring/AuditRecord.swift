@@ -1,0 +1,58 @@
+import ClusterModel
+public import Foundation
+
+/// A request that changed something, or that read guest data or secrets. It omits the body, which can contain secrets.
+public struct AuditRecord: Hashable, Sendable, Codable {
+    /// When the node responded.
+    public var time: Date
+    public var user: String
+    /// The address of the client; nil for the Unix socket.
+    public var address: String?
+    /// The node that received the request.
+    public var node: NodeName?
+    /// The method and the path.
+    public var request: String
+    /// The title of the task, or else the summary of the endpoint.
+    public var action: String
+    /// `done`, `accepted` if the request continues as a task, or an error code.
+    public var result: String
+
+    /// Creates a record.
+    public init(time: Date, user: String, address: String?, request: String, action: String, result: String) {
+        (self.time, self.user, self.address) = (time, user, address)
+        (self.request, self.action, self.result) = (request, action, result)
+    }
+}
+
+/// A search in the audit log.
+public struct AuditQuery: Hashable, Sendable, Codable {
+    /// The valid values of ``limit``.
+    public static let limits = 1...5_000
+
+    /// Words that a record must contain, in any letter case.
+    public var text: String?
+    /// The maximum number of records.
+    public var limit: Int
+
+    /// Creates a query.
+    public init(text: String? = nil, limit: Int) { (self.text, self.limit) = (text, limit) }
+}
+
+/// The result of an ``AuditQuery``.
+public struct AuditReport: Hashable, Sendable, Codable {
+    /// Newest first.
+    public var records: [AuditRecord]
+    /// Why records can be missing.
+    public var warnings: [String]
+
+    /// Creates a result.
+    public init(records: [AuditRecord], warnings: [String]) { (self.records, self.warnings) = (records, warnings) }
+}
+
+extension AuditRecord: Described {
+    public static var notes: [String: Note] { ["result": "done, accepted if the request continues as a task, or an error code."] }
+}
+extension AuditQuery: Described {
+    public static var notes: [String: Note] { ["text": "Words that a record must contain.", "limit": "From 1 to 5000."] }
+}
+extension AuditReport: Described {}

@@ -1,0 +1,81 @@
+import ClusterAPI
+import ClusterModel
+import Dispatch
+import Executors
+import Foundation
+import Logging
+
+/// The audit log of this node: one JSON record per line, in a current and a previous file.
+///
+/// It is not replicated, so it also records requests without quorum. Writes happen in the background, so a slow disk delays no request.
+struct AuditLog: Sendable {
+    private let path: String
+    private let node: NodeName
+    private let fileBytes: UInt64
+    private let logger: Logger
+    private let queue = DispatchQueue(label: "apus.audit-log")
+    private static let newline = UInt8(ascii: "\n")
+
+    /// - Parameter fileBytes: The size at which the current file replaces the previous one.
+    init(path: String, node: NodeName, fileBytes: UInt64 = 4 << 20, logger: Logger) {
+        (self.path, self.node, self.fileBytes, self.logger) = (path, node, fileBytes, logger)
+    }
+
+    func append(_ record: AuditRecord) {
+        queue.async {
+            do { try write(record) } catch {
+                logger.error("failed to write to the audit log", metadata: ["record": "\(record)", "reason": "\(error)"])
+            }
+        }
+    }
+
+    /// Waits for the pending writes.
+    func flush() async {
+        do { try await FileCalls(about: path).run(within: .seconds(2)) { queue.sync {} } } catch {
+            logger.warning("failed to flush the audit log", metadata: ["reason": "\(error)"])
+        }
+    }
+
+    func search(_ query: AuditQuery) async -> AuditReport {
+        do { return try await FileCalls(about: path).run(within: .seconds(20)) { try read(query) } } catch {
+            return AuditReport(records: [], warnings: ["Cannot read the audit log of \(node): \(error)"])
+        }
+    }
+
+    private func write(_ record: AuditRecord) throws {
+        var record = record
+        record.node = node
+        var line = try APICoding.encoder.encode(record)
+        line.append(Self.newline)
+        let descriptor = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EIO) }
+        let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+        let size = try file.seekToEnd()
+        if size > 0 {
+            // A power failure or a full disk can leave an incomplete line.
+            try file.seek(toOffset: size - 1)
+            if try file.read(upToCount: 1)?.first != Self.newline { line.insert(Self.newline, at: 0) }
+        }
+        try file.write(contentsOf: line)
+        if size >= fileBytes, rename(path, path + ".1") != 0 { throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EIO) }
+    }
+
+    private func read(_ query: AuditQuery) throws -> AuditReport {
+        let files: [Data] = try queue.sync {
+            try [path, path + ".1"].filter { FileManager.default.fileExists(atPath: $0) }.map { try Data(contentsOf: URL(filePath: $0)) }
+        }
+        let words = (query.text ?? "").lowercased().split(separator: " ")
+        var report = AuditReport(records: [], warnings: [])
+        for file in files where report.records.count < query.limit {
+            for line in [UInt8](file).split(separator: Self.newline).reversed() where report.records.count < query.limit {
+                do {
+                    let record = try APICoding.decoder.decode(AuditRecord.self, from: Data(line))
+                    let fields = [record.user, record.address ?? "", node.rawValue, record.request, record.action, record.result]
+                    let text = fields.joined(separator: " ").lowercased()
+                    if words.allSatisfy({ text.contains($0) }) { report.records.append(record) }
+                } catch { report.warnings = ["The audit log of \(node) has damaged lines, which are not shown. See \(path) on that node."] }
+            }
+        }
+        return report
+    }
+}

@@ -1,0 +1,39 @@
+import ArgumentParser
+import ClusterAPI
+import ClusterModel
+import NodeClient
+
+struct AuditCommand: RemoteCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "audit", abstract: "Show who changed something or read guest data, newest first.",
+        discussion: """
+            Each node records the requests that it receives. The command warns if the records of a node are missing.
+
+            EXAMPLES
+              apus audit
+              apus audit anna web1 --limit 200
+            """)
+    @Argument(help: "Show only records that contain all of these words.") var words: [String] = []
+    @Option(help: ArgumentHelp("The maximum number of records to show.", valueName: "number")) var limit = 50
+    @OptionGroup var connection: ConnectionOptions
+
+    func validate() throws {
+        guard AuditQuery.limits.contains(limit) else {
+            throw ValidationError("--limit must be between 1 and \(AuditQuery.limits.upperBound).")
+        }
+    }
+
+    func run(asking client: NodeClient) async throws {
+        let report = try await client.call(Endpoints.auditLog, body: AuditQuery(text: words.joined(separator: " "), limit: limit))
+        Console.warn(report.warnings)
+        try show(report) {
+            var table = Table("TIME", "USER", "ADDRESS", "NODE", "RESULT", "REQUEST", "ACTION")
+            for record in report.records {
+                table.add(
+                    Units.time(record.time), record.user, record.address, record.node?.rawValue, record.result, visibleText(record.request),
+                    visibleText(record.action))
+            }
+            return table.text(none: "No records found.")
+        }
+    }
+}
