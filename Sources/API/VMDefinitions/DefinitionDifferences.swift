@@ -44,6 +44,7 @@ extension VMDefinition {
         var bare = definition
         (bare.disks, bare.interfaces, bare.cloudInit, bare.description) = ([], [], nil, nil)
         bare.freezesForBackup = nil
+        bare.isTemplate = nil
         bare.pciLayout = definition.machineType.hasPrefix("pc-q35-") ? definition.pciLayout ?? .rootPorts : nil
         var scalars = VMDefinitionFile.yaml(of: bare).split(separator: "\n").compactMap { line -> (name: String, text: String)? in
             let parts = line.trimmingCharacters(in: .whitespaces).split(separator: ":", maxSplits: 1)
@@ -52,6 +53,7 @@ extension VMDefinition {
         }
         // A definition file omits the default, which would be reported as "none".
         scalars.append((name: "backupFreeze", text: definition.freezesForBackup == false ? "false" : "true"))
+        scalars.append((name: "template", text: definition.isTemplate == true ? "true" : "false"))
         for disk in definition.disks { if let limit = disk.limitText { scalars.append(("limit of disk \(disk.name)", limit)) } }
         for adapter in definition.interfaces {
             if let limit = adapter.limitText { scalars.append(("limit of network \(adapter.name)", limit)) }
@@ -74,6 +76,7 @@ extension VMDefinition {
         var copy = self
         copy.name = name
         copy.id = id
+        copy.isTemplate = nil
         var network = cloudInit?.network
         for (index, interface) in interfaces.enumerated() {
             copy.interfaces[index].mac = .derived(machine: id, adapter: interface.name)

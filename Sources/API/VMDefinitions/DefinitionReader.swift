@@ -35,7 +35,7 @@ package struct DefinitionReader {
                 "cdrom", "boot",
                 "networks", "vnc",
                 "onCrash", "clock",
-                "cloudInit", "secureBootKeys", "backupFreeze", "pciLayout", "maxMemory", "maxVcpus",
+                "cloudInit", "secureBootKeys", "backupFreeze", "template", "pciLayout", "maxMemory", "maxVcpus",
             ] + additionalFields)
         guard let fields else { return nil }
         // A stand-in takes the place of what cannot be read, so that the rules can still judge the rest.
@@ -60,6 +60,8 @@ package struct DefinitionReader {
             tags: fields["tags"].flatMap { tags($0) }, secureBootKeys: fields["secureBootKeys"].flatMap { secureBootKeys($0) },
             freezesForBackup: freezesForBackup ? nil : false)
         definition.pciLayout = fields["pciLayout"].flatMap { pciLayout($0) }
+        if fields["template"].flatMap({ boolean($0, path: "template") }) == true { definition.isTemplate = true }
+        definition.boot = definition.boot?.map(definition.bootDevice)
         definition.maxMemoryMiB = text(fields, "maxMemory").flatMap { mebibytes($0, path: "maxMemory") }.map { Int(clamping: $0) }
         definition.maxVCPUs = fields["maxVcpus"].flatMap { vcpus($0, path: "maxVcpus") }
         let unreadable = Set(problems.map(\.field))

@@ -199,7 +199,7 @@ public enum DefinitionRules {
     private static func bootProblems(_ definition: VMDefinition, into found: inout Findings) {
         let drives = definition.cdroms ?? []
         if drives.count > maximumCDROMs { found.add("cdrom", "\(drives.count) CD-ROM drives exceed the limit of \(maximumCDROMs) per VM.") }
-        let known = definition.disks.map(\.name) + (drives.isEmpty ? [] : [CDROMDrive.bootName])
+        let known = definition.bootDevices
         for (index, name) in (definition.boot ?? []).enumerated() where !known.contains(name) {
             found.add(
                 "boot[\(index)]",

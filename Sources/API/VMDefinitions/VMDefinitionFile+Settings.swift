@@ -10,7 +10,7 @@ extension VMDefinitionFile {
         ("cpuFeatures", "aes,pcid or none"),
         ("machine", "pc-q35-7.2"), ("pciLayout", "bridge or root-ports"), ("firmware", "uefi"),
         ("vnc", "yes"), ("onCrash", "stop"), ("clock", "local"), ("secureBootKeys", "2023"), ("cdrom", "IMAGE,empty or none"),
-        ("boot", "cdrom,root or none"), ("backupFreeze", "no"),
+        ("boot", "cdrom,root,network or none"), ("template", "yes"), ("backupFreeze", "no"),
         ("disk.NAME", "40GiB, 40GiB,thin or none"), ("network.NAME", "network:NETWORK, BRIDGE or none"), ("vlans.NAME", "20,30-39 or none"),
         ("macFilter.NAME", "no"), ("addresses.NAME", "192.0.2.10,2001:db8::10 or any"), ("queues.NAME", "4"),
         ("bus.NAME", "sata"), ("model.NAME", "e1000e"),
@@ -88,8 +88,7 @@ extension VMDefinitionFile {
         var changed = definition
         if value.lowercased() == "none" {
             changed.disks.removeAll { $0.name == name }
-            changed.boot?.removeAll { $0 == name }
-            if changed.boot?.isEmpty == true { changed.boot = nil }
+            changed.pruneBootOrder()
             return changed
         }
         let parts = value.split(separator: ",", maxSplits: 1, omittingEmptySubsequences: false)
@@ -133,6 +132,7 @@ extension VMDefinitionFile {
         var changed = definition
         if value.lowercased() == "none" {
             changed.interfaces.removeAll { $0.name == name }
+            changed.pruneBootOrder()
             return changed
         }
         if !changed.interfaces.contains(where: { $0.name == name }) {

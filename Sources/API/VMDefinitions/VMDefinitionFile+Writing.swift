@@ -13,6 +13,7 @@ extension VMDefinitionFile {
             lines += text.contains("\n") ? block("description", text, indent: "") : ["description: \(doubleQuoted(text))"]
         }
         if let tags = definition.tags { lines.append("tags: [\(tags.map { plain($0.rawValue) }.joined(separator: ", "))]") }
+        if definition.isTemplate == true { lines.append("template: true") }
         lines += [
             "memory: \(Quantity.text(mebibytes: UInt64(clamping: definition.memoryMiB)))",
             "vcpus: \(definition.vcpus)",

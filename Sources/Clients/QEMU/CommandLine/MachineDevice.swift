@@ -75,7 +75,6 @@ extension MachineDevice {
         id = Self.interfaceID(port)
         blockNodes = []
         network = end.inserting("id", .text("tap\(port)"), at: 1)
-        // No boot ROM: its size would be part of the machine, and it changes with the package that brings it.
         // No VLAN filter in the device: QEMU clears its table when a migration loads the features after it (virtio_load calls
         // set_features last), and the guest would get no tagged frame until it makes its VLAN interfaces again. The bridge filters.
         var device: OptionValue = [
@@ -83,6 +82,11 @@ extension MachineDevice {
             "mac": .text(definition.interfaces[index].mac.description), "romfile": "", "ctrl_vlan": false,
         ]
         let model = definition.interfaces[index].effectiveModel
+        if definition.boots(from: definition.interfaces[index]) {
+            // A migration transfers the ROM and needs the same size on both nodes, whichever version of ipxe-qemu they have.
+            device = device.without("romfile").adding("romfile", .text("efi-\(model.rawValue).rom")).adding("romsize", 1_048_576)
+            device = device.adding("bootindex", .number(Self.bootIndex(of: .adapter(index), in: definition)))
+        }
         guard model == .virtio else {
             self.device = device.without("ctrl_vlan").without("driver").inserting("driver", .text(model.rawValue), at: 0)
             place = PCILayout(definition).interface(port).emulated

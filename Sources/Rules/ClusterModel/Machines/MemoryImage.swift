@@ -73,7 +73,9 @@ extension VMDefinition {
             case .kernel(let path, let initrd, _): "kernel \(path) \(initrd ?? "")"
             }
         func suffix(_ model: String?) -> String { model.map { ":" + $0 } ?? "" }
-        let adapters = zip(interfacePorts, interfaces).map { "\($0):\($1.mac):\($1.queues ?? 1)\(suffix($1.model?.rawValue))" }
+        let adapters = zip(interfacePorts, interfaces).map {
+            "\($0):\($1.mac):\($1.queues ?? 1)\(suffix($1.model?.rawValue))\(boots(from: $1) ? ":rom" : "")"
+        }
         let drives = zip(diskPorts, disks).map { "\($0):\($1.name):\($1.byteCount):\($1.isThin == true)\(suffix($1.bus?.rawValue))" }
         // Older images are compared by their own keys only, so a new key would not protect them.
         let board = hasPCIBridge ? machineType + ",pci-bridge" : machineType

@@ -4,16 +4,18 @@ extension VMDefinition {
     /// The same for network adapters.
     public var interfacePorts: [Int] { interfaces.enumerated().map { $1.port ?? $0 } }
 
-    /// The places of disks and CD-ROM drives in the order in which firmware looks for a system.
+    /// A device in the boot order.
     public enum BootPlace: Hashable, Sendable {
         /// By its position in the list.
         case disk(Int)
         case cdrom(Int)
+        case adapter(Int)
     }
     public var bootOrder: [BootPlace] {
         let drives = (cdroms ?? []).indices.map { BootPlace.cdrom($0) }
-        let named = (boot ?? []).flatMap { name in
-            disks.firstIndex { $0.name == name }.map { [BootPlace.disk($0)] } ?? (name == CDROMDrive.bootName ? drives : [])
+        let named = (boot ?? []).flatMap { name -> [BootPlace] in
+            if let index = interfaces.firstIndex(where: { $0.bootName == name }) { return [.adapter(index)] }
+            return disks.firstIndex { $0.name == name }.map { [BootPlace.disk($0)] } ?? (name == CDROMDrive.bootName ? drives : [])
         }
         return named + (disks.indices.map { .disk($0) } + drives).filter { !named.contains($0) }
     }
@@ -53,6 +55,7 @@ extension VMDefinition {
     public var level: Int {
         if hasDeviceModels { return ClusterState.hardwareLevel }
         if maxMemoryMiB != nil || maxVCPUs != nil { return ClusterState.hardwareLevel }
+        if isTemplate != nil || hasNetworkBoot { return ClusterState.hardwareLevel }
         if pciLayout != nil { return ClusterState.migrationLevel }
         if hasDiskLimits || interfaces.contains(where: { $0.bitsPerSecondLimit != nil }) { return ClusterState.operationsLevel }
         if freezesForBackup != nil { return ClusterState.repositoryLevel }

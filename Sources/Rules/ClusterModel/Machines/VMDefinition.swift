@@ -31,8 +31,7 @@ public struct VMDefinition: Hashable, Sendable, Codable {
     public var onCrash: CrashPolicy
     /// nil for none. What is in a drive can be changed while the machine runs; a drive cannot be added or removed then.
     public var cdroms: [CDROMDrive]?
-    /// Where firmware looks for a system, the best first: names of disks, and ``CDROMDrive/bootName`` for the CD-ROM drives. What is not named
-    /// follows, disks before drives. nil for that alone.
+    /// The boot order: disk names, ``CDROMDrive/bootName`` and ``VMInterface/bootName``. Unlisted disks follow, and then unlisted drives.
     public var boot: [String]?
     /// What a cloud image is told at its first start; nil, and absent in JSON, for a machine without a seed.
     public var cloudInit: CloudInit?
@@ -50,6 +49,8 @@ public struct VMDefinition: Hashable, Sendable, Codable {
     public var secureBootKeys: SecureBootKeys?
     /// Whether the guest agent freezes the guest's file systems for a backup; nil for yes. From level 11 on.
     public var freezesForBackup: Bool?
+    /// True for a template, which cannot start and is the source of new VMs; otherwise nil. From level 21 on.
+    public var isTemplate: Bool?
 
     public init(
         name: VMName, id: UUID, memoryMiB: Int, vcpus: Int, cpuModel: String, machineType: String, firmware: Firmware,

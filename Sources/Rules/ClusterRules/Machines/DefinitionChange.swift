@@ -43,6 +43,7 @@ public struct DefinitionChange: Hashable, Sendable {
             }
             return interface
         }
+        now.pruneBootOrder()
         now = now.keepingPlaces(of: current, wanted)
         self.now = now
         later = now.withHotAdded(nil) == wanted ? nil : wanted

@@ -1,0 +1,24 @@
+extension VMDefinition {
+    /// Why the template state forbids a change to another definition; nil if it does not.
+    ///
+    /// - Parameter isActive: Whether the VM runs, is about to start, or has a saved state.
+    public func templateObstacle(toBecoming new: VMDefinition, isActive: Bool) -> String? {
+        guard new.isTemplate == true else { return nil }
+        guard isTemplate == true else {
+            return isActive ? "Only a stopped VM without a saved state can become a template. Shut down \(name) first." : nil
+        }
+        var relabeled = self
+        (relabeled.name, relabeled.description, relabeled.tags) = (new.name, new.description, new.tags)
+        return relabeled == new ? nil : Self.templateRefusal(of: name, "only its name, description and tags can change")
+    }
+
+    /// The error for a request to start a template.
+    public static func startRefusal(ofTemplate name: VMName) -> String {
+        templateRefusal(of: name, "it cannot be started") + " To create a VM from it, run `apus vm deploy \(name) NAME`."
+    }
+
+    /// The error for a request that a template does not allow.
+    public static func templateRefusal(of name: VMName, _ consequence: String) -> String {
+        "\(name) is a template, so \(consequence). To convert it to a VM, run `apus vm set \(name) template=no`."
+    }
+}
