@@ -30,6 +30,15 @@ struct AdmissionTests {
         }
     }
 
+    @Test("A template refuses exactly the operations that run its guest or change it")
+    func template() {
+        let refused: Set<VMOperation> = [.start, .restart, .restartAfterCrash, .control, .change, .snapshot]
+        for operation in VMOperation.allCases {
+            let expected: OperationAdmission = refused.contains(operation) ? .refuse : .run
+            #expect(operation.admission(during: .template) == expected, "\(operation)")
+        }
+    }
+
     @Test("The tables in the manual match the rule")
     func manual() throws {
         let page = URL(filePath: #filePath).appending(path: "../../../Docs/operations.md").standardized
@@ -80,6 +89,7 @@ struct AdmissionTests {
         case .convertDisks: "Convert disks"
         case .delete: "Delete"
         case .control: "Pause, resume or reset"
+        case .editTemplate: "Rename a template or convert it to a VM"
         case .replicate: "Replication cycle"
         case .growDisk: "Growth of a thin disk"
         case .restartAfterCrash: "Automatic restart"

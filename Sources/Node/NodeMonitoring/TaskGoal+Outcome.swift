@@ -27,9 +27,10 @@ extension TaskGoal {
             return .unsettled("Volume \(label) still contains: \(abbreviatedList(contents)). Repeat the command to continue the drain.")
         case .failover(let vms):
             let promoted = vms.filter { state.machines[$0]?.replication?.role == .primary }
+            let stopped = promoted.filter { !running.contains($0) && state.machines[$0]?.machine.definition.isTemplate != true }
             let problems = [
                 Self.sentence("Not failed over", vms.filter { !promoted.contains($0) }, "Repeat the command for these VMs."),
-                Self.sentence("Failed over but not running", promoted.filter { !running.contains($0) }, "Start them with `apus vm start`."),
+                Self.sentence("Failed over but not running", stopped, "Start them with `apus vm start`."),
             ].compactMap(\.self)
             return problems.isEmpty ? .reached("The failover is complete.") : .unsettled(problems.joined(separator: " "))
         case .failback(let vms):

@@ -76,6 +76,8 @@ public struct SiteFailoverResult: Hashable, Sendable, Codable, Described {
     public var problem: String?
     public var isSkipped: Bool?
     public var details: RecoveryPointDetails?
+    /// True for a template, which a failover does not start.
+    public var isTemplate: Bool?
 
     /// Creates the result.
     public init(

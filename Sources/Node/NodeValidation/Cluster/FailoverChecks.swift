@@ -38,12 +38,14 @@ struct FailoverEvidence: Hashable, Sendable, Codable {
     init(of state: ClusterState, facts: [NodeID: NodeFacts], at now: WallTime) {
         // A stopped VM is checked as if it ran, and memory were no limit.
         var (started, ample) = (state, facts)
-        for (name, vm) in state.machines where !vm.isStandby { started.machines[name]?.desired = .running }
+        for (name, vm) in state.machines where !vm.isStandby && vm.machine.definition.isTemplate != true {
+            started.machines[name]?.desired = .running
+        }
         for id in facts.keys { ample[id]?.memoryAvailableMiB = .max / 2 }
         let (actual, assumed) = (state.failoverForecast(facts: facts, at: now), started.failoverForecast(facts: ample, at: now))
         nodes = state.nodes.values.sorted { $0.id < $1.id }.map(\.name)
         machines = state.machines.values.sorted { $0.name < $1.name }.compactMap { vm in
-            guard let owner = state.nodes[vm.owner]?.name else { return nil }
+            guard let owner = state.nodes[vm.owner]?.name, vm.machine.definition.isTemplate != true else { return nil }
             let isRunning = vm.desired == .running
             let forecast = (isRunning ? actual : assumed).machines[vm.name]
             return Line(

@@ -12,6 +12,7 @@ extension SiteFailover {
     func startInOrder(_ results: [SiteFailoverResult], on nodes: [VMName: NodeName] = [:]) async throws(APIError) -> [SiteFailoverResult] {
         let state = try await currentState()
         var pending = results.filter { $0.problem == nil }.compactMap { state.machines[$0.vm] }.sorted { $0.rank < $1.rank }
+        pending.removeAll { $0.machine.definition.isTemplate == true }
         var waits: [VMName: DependencyWait] = [:]
         var outcomes: [VMName: SiteFailoverResult] = [:]
         while !pending.isEmpty {
@@ -40,8 +41,9 @@ extension SiteFailover {
             if due.isEmpty, await !clock.sleep(for: .milliseconds(500)) { throw translate(CancellationError(), while: "Starting the VMs") }
         }
         return results.map { result in
-            guard let outcome = outcomes[result.vm] else { return result }
             var result = result
+            result.isTemplate = state.machines[result.vm]?.machine.definition.isTemplate
+            guard let outcome = outcomes[result.vm] else { return result }
             result.node = outcome.node ?? result.node
             let retry = state.machines[result.vm]?.awaitsCommit != true ? "run: apus vm start \(result.vm)" : "repeat the failover."
             let advice = rehearsal == nil ? " To retry, \(retry)" : ""

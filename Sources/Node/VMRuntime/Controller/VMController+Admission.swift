@@ -22,6 +22,7 @@ extension VMController {
 
     private func conditions(_ entry: ClusterMachine?) -> [VMActivity] {
         if entry?.replication?.role.mayRun == false { return localConditions + [.standby] }
+        if (entry?.machine ?? stored.machine).definition.isTemplate == true { return localConditions + [.template] }
         return localConditions + (entry?.machine.reverting != nil && local == nil ? [.interruptedRevert] : [])
     }
 

@@ -44,6 +44,8 @@ extension MachineMaker {
                     (definition.name, definition.id) = (name, id)
                     if macConflict(of: definition, among: others) != nil { definition = known.copy(named: name, id: id) }
                     if isStaging { definition.tags = nil }
+                    // A live restore needs a running guest.
+                    definition.isTemplate = isLazy ? nil : known.isTemplate
                     var parts = BackupParts(variables: try await open.variables())
                     if isLazy, !definition.disks.isEmpty {
                         for index in definition.disks.indices { definition.disks[index].isThin = true }

@@ -30,7 +30,9 @@ package actor MachineMaker: MachinePart {
         guard images.isEmpty || request.copyOf == nil else {
             throw error(.invalid, "\(name) cannot be created both as a clone and from images. Specify either a source VM or images.")
         }
-        do { try DefinitionRules.check(request.definition, mayLackSizes: !images.isEmpty) } catch { throw self.error(.invalid, "\(error)") }
+        do { try DefinitionRules.check(request.definition, mayLackSizes: !images.isEmpty || request.copyOf != nil) } catch {
+            throw self.error(.invalid, "\(error)")
+        }
         return try await begin(name, request.definition.id) { (progress) async throws(APIError) in
             try await self.make(request, images, progress)
         }
@@ -104,6 +106,7 @@ package actor MachineMaker: MachinePart {
             to: try await choosingProcessor(await withKnownFilters(request.definition)), hasSystem: !sources.isEmpty)
         var definition = try MachineImages.fit(complete, to: sources.mapValues(\.byteCount), on: node)
         definition.hotAdded = nil
+        if definition.isTemplate == false { definition.isTemplate = nil }
         try await choosePCILayout(of: &definition, copying: parts == nil ? original?.machine.definition : request.definition)
         // A copy has the variables of its original.
         if definition.isTrusted, parts?.variables == nil {
@@ -246,7 +249,12 @@ package actor MachineMaker: MachinePart {
             progress.endStep(of: source.byteCount)
         }
         guard let variables = machine.firmwareVariables else { return }
-        if let theirs = original?.machine.firmwareVariables {
+        if let theirs = original?.machine.firmwareVariables, original?.machine.definition.isTemplate == true {
+            // The TPM state follows the variables. It stays empty, so that each VM generates its own keys.
+            let bytes = try await storage.bytes(of: [variables])
+            try await bytes.write(storage.bytes(of: [theirs]).read(at: 0, count: Int(MachineTPM.stateOffset)), at: 0)
+            try await bytes.synchronize()
+        } else if let theirs = original?.machine.firmwareVariables {
             try await storage.bytes(of: [variables]).copy(storage.bytes(of: [theirs]), isBlank: true)
         } else if let kept {
             let bytes = try await storage.bytes(of: [variables])

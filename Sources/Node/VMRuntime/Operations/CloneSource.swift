@@ -14,12 +14,14 @@ enum CloneSource {
     static func whileCopied<Result: Sendable>(
         _ vm: isolated some VMHandle, _ copy: @escaping @Sendable (VirtualMachine) async throws(APIError) -> Result
     ) async throws(APIError) -> Result {
-        try await vm.withOperationLock(for: .clone, copyingAs: .clone) { () async throws(APIError) in
+        // Several users can deploy from one template at the same time, so their copies queue.
+        let timeout: Duration = vm.stored.machine.definition.isTemplate == true ? .seconds(1_800) : type(of: vm).patience
+        return try await vm.withOperationLock(for: .clone, within: timeout) { () async throws(APIError) in
             if vm.local != nil {
                 let reason = "\(vm.name) is running, so its disks would change during the copy. Stop it first with: apus vm stop \(vm.name)"
                 try vm.registry.requireReplication(or: vm.error(.refused, reason))
             }
-            return try await copy(vm.stored.machine)
+            return try await vm.copying(as: .clone) { () async throws(APIError) in try await copy(vm.stored.machine) }
         }
     }
 

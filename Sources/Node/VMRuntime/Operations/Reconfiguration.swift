@@ -20,7 +20,8 @@ import VMProcess
 /// can therefore finish a change that was interrupted.
 package enum Reconfiguration {
     static func apply(_ vm: isolated some VMHandle, _ request: ChangeMachineRequest) async throws(APIError) {
-        try await vm.withOperationLock(for: .change) { () async throws(APIError) in
+        let isTemplate = await vm.registry.state?.machines[vm.name]?.machine.definition.isTemplate == true
+        try await vm.withOperationLock(for: isTemplate ? .editTemplate : .change) { () async throws(APIError) in
             do { try await carryOut(vm, request) } catch { throw vm.translate(error, while: "Changing \(vm.name)") }
         }
     }
@@ -48,6 +49,9 @@ package enum Reconfiguration {
             wanted.secureBootKeys = wanted.secureBootKeys ?? current.secureBootKeys
             if inLog.machine.firmwareVariables == nil { wanted.secureBootKeys = await vm.newestKeys }
         }
+        if wanted.isTemplate == false { wanted.isTemplate = nil }
+        let isActive = vm.process != nil || inLog.isActive
+        if let obstacle = current.templateObstacle(toBecoming: wanted, isActive: isActive) { throw vm.error(.refused, obstacle) }
         try await check(vm, wanted, named: request.definition.name, inLog.machine, isRunning: vm.local != nil)
 
         // A saved guest keeps its devices until it boots again.

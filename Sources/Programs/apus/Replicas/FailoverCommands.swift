@@ -221,7 +221,8 @@ extension RemoteCommand {
 
 extension SiteFailoverResult {
     fileprivate var startText: String {
-        "\(vm) \(point == nil ? "is running" : "started") on \(node?.rawValue ?? "its node")"
+        if isTemplate == true { return "The template \(vm) is available at this site." }
+        return "\(vm) \(point == nil ? "is running" : "started") on \(node?.rawValue ?? "its node")"
             + (point.map { " from recovery point \($0.short) (\(dataLossSeconds ?? 0) s old)." } ?? ".")
     }
 }

@@ -24,7 +24,12 @@ extension ClusterState {
     public func replicaPlacement(
         of vms: [ClusterMachine], facts: [NodeID: NodeFacts], space: FailoverSpace = FailoverSpace()
     ) -> ReplicaPlacement {
-        let ordered = inOrderOfImportance(vms.map(\.afterFailover))
+        let ordered = inOrderOfImportance(vms.map(\.afterFailover)).map { vm -> ClusterMachine in
+            // A template needs volume space, but does not start.
+            var vm = vm
+            if vm.machine.definition.isTemplate == true { vm.machine.definition.memoryMiB = 0 }
+            return vm
+        }
         let restarted = vms.compactMap { machines[$0.name] }.filter { $0.desired == .running }
         let copies = machines.values.filter { $0.replication?.role == .test && $0.desired == .running }
         func failures(_ placement: ReplicaPlacement) -> [Int] { ordered.map { placement.problems[$0.name] == nil ? 0 : 1 } }

@@ -29,6 +29,7 @@ public enum TestCopy {
         var copy = replica
         copy.name = name
         copy.id = id
+        copy.isTemplate = nil
         copy.description = "Test copy of \(replica.name)"
         // Tags would add the copy to backup plans and replication rules.
         copy.tags = nil

@@ -52,6 +52,7 @@ extension ClusterState {
         try old.checkMemoryImages(against: new)
         if new.namedExtents != old.machine.namedExtents { try checkRoom(of: new) }
         if new.isIncomplete == true, old.desired == .running { throw .machineNotStopped(new.name) }
+        if new.definition.isTemplate == true, old.isActive { throw .machineNotStopped(new.name) }
         if new.definition.cdroms != old.machine.definition.cdroms { try checkImages(of: new.definition) }
         try checkNetworks(of: new.definition, before: old.machine.definition)
         machines[new.name]?.machine = new
@@ -85,6 +86,7 @@ extension ClusterState {
     mutating func startMachine(_ name: VMName, at place: CommandPlace) throws(CommandRejection) {
         let machine = try machine(name)
         guard machine.machine.isIncomplete != true else { throw .machineIncomplete(name) }
+        guard machine.machine.definition.isTemplate != true else { throw .invalidSetting(VMDefinition.startRefusal(ofTemplate: name)) }
         if let obstacle = replicationObstacle(toStarting: machine) { throw .invalidSetting(obstacle) }
         // Wanting twice what is wanted already is no mistake; the effect is safe to repeat.
         if machine.desired != .running {

@@ -107,6 +107,9 @@ extension ClusterMachine {
         }
     }
 
+    /// Whether the guest is meant to run, or has a saved state to continue from.
+    public var isActive: Bool { desired == .running || savedState != nil }
+
     /// Why the VM cannot have a definition while it is saved; nil if it can.
     public func savedStateConflict(with definition: VMDefinition) -> String? {
         guard let changed = savedState?.changedHardware(in: definition), !changed.isEmpty else { return nil }

@@ -11,7 +11,7 @@ extension VMOperation {
         case .failover: "being failed over"
         case .save: "being saved"
         case .migrate, .moveToSite, .drain, .rescue: "being prepared for migration"
-        case .change, .snapshot, .control: "being changed"
+        case .change, .editTemplate, .snapshot, .control: "being changed"
         case .clone, .backUp, .moveDisks, .convertDisks, .replicate: "being copied"
         case .delete: "being deleted"
         case .create: "being created"
@@ -40,6 +40,7 @@ extension VMActivity {
         case .liveRestore: "live restore"
         case .standby: "replica role"
         case .interruptedRevert: "interrupted revert"
+        case .template: "template role"
         }
     }
 
@@ -60,6 +61,8 @@ extension VMActivity {
                 + "The restore continues only while the VM is running. See: apus vm show \(vm)"
         case .standby: "\(vm) belongs to the other site. Run the command there."
         case .interruptedRevert: "A revert of \(vm) was interrupted. Complete it with: apus vm start \(vm)"
+        case .template where operation == .start: VMDefinition.startRefusal(ofTemplate: vm)
+        case .template: VMDefinition.templateRefusal(of: vm, "it cannot run or change")
         }
     }
 }

@@ -20,31 +20,31 @@ extension VMOperation {
             switch activity {
             case .liveRestore: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
-            case .migration, .siteMove, .handover, .standby: .refuse
+            case .migration, .siteMove, .handover, .standby, .template: .refuse
             case .interruptedRevert: .finishFirst
             }
         case .restart:
             switch activity {
             case .liveRestore, .interruptedRevert: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
-            case .migration, .siteMove, .handover, .standby: .refuse
+            case .migration, .siteMove, .handover, .standby, .template: .refuse
             }
         case .control:
             switch activity {
             case .backup, .scheduledBackup, .clone, .diskMove, .zeroing, .liveRestore, .interruptedRevert: .run
             case .shortOperation, .creation, .saving, .conversion: .wait
-            case .migration, .siteMove, .handover, .standby: .refuse
+            case .migration, .siteMove, .handover, .standby, .template: .refuse
             }
         case .shutDown:
             switch activity {
-            case .liveRestore, .standby, .interruptedRevert: .run
+            case .liveRestore, .standby, .interruptedRevert, .template: .run
             case .shortOperation, .creation, .saving: .wait
             case .handover: .refuse
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove: .cancel
             }
         case .powerOff:
             switch activity {
-            case .liveRestore, .standby, .interruptedRevert: .run
+            case .liveRestore, .standby, .interruptedRevert, .template: .run
             case .creation: .wait
             case .handover: .refuse
             case .shortOperation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove:
@@ -52,39 +52,40 @@ extension VMOperation {
             }
         case .save, .moveDisks:
             switch activity {
-            case .standby, .interruptedRevert: .run
+            case .standby, .interruptedRevert, .template: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover, .liveRestore: .refuse
             }
-        case .migrate, .moveToSite, .change, .snapshot, .clone, .backUp:
+        case .migrate, .moveToSite, .change, .editTemplate, .snapshot, .clone, .backUp:
             switch activity {
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover, .liveRestore, .standby: .refuse
             case .interruptedRevert: .finishFirst
+            case .template: self == .change || self == .snapshot ? .refuse : .run
             }
         case .convertDisks:
             switch activity {
-            case .standby: .run
+            case .standby, .template: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover, .liveRestore: .refuse
             case .interruptedRevert: .finishFirst
             }
         case .delete:
             switch activity {
-            case .liveRestore, .standby, .interruptedRevert: .run
+            case .liveRestore, .standby, .interruptedRevert, .template: .run
             case .shortOperation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover: .refuse
             case .creation: .cancel
             }
         case .replicate:
             switch activity {
-            case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .run
+            case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .template: .run
             case .shortOperation, .creation, .saving, .migration, .siteMove, .handover, .interruptedRevert: .wait
             case .liveRestore, .standby: .refuse
             }
         case .growDisk:
             switch activity {
-            case .backup, .scheduledBackup, .clone, .zeroing, .siteMove, .liveRestore, .standby, .interruptedRevert: .run
+            case .backup, .scheduledBackup, .clone, .zeroing, .siteMove, .liveRestore, .standby, .interruptedRevert, .template: .run
             case .shortOperation, .creation, .saving, .migration, .handover: .wait
             // The new location has only the space that the disk had when the copy began.
             case .diskMove, .conversion: .cancel
@@ -93,13 +94,13 @@ extension VMOperation {
             switch activity {
             case .siteMove, .liveRestore: .run
             case .shortOperation, .creation, .saving, .migration, .handover: .wait
-            case .standby: .refuse
+            case .standby, .template: .refuse
             case .interruptedRevert: .finishFirst
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
             }
         case .drain:
             switch activity {
-            case .standby, .interruptedRevert: .run
+            case .standby, .interruptedRevert, .template: .run
             case .shortOperation, .creation, .saving, .backup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove, .handover,
                 .liveRestore:
                 .wait
@@ -108,39 +109,39 @@ extension VMOperation {
             }
         case .rescue:
             switch activity {
-            case .interruptedRevert: .run
+            case .interruptedRevert, .template: .run
             case .shortOperation, .creation, .saving: .wait
             case .migration, .siteMove, .handover, .liveRestore, .standby: .refuse
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
             }
         case .hostShutdown:
             switch activity {
-            case .creation, .liveRestore, .standby, .interruptedRevert: .run
+            case .creation, .liveRestore, .standby, .interruptedRevert, .template: .run
             case .shortOperation, .saving, .migration, .handover: .wait
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .siteMove: .cancel
             }
         case .clusterShutdown:
             switch activity {
-            case .creation, .liveRestore, .standby, .interruptedRevert: .run
+            case .creation, .liveRestore, .standby, .interruptedRevert, .template: .run
             case .saving, .handover: .wait
             case .shortOperation, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove: .cancel
             }
         case .failover:
             switch activity {
-            case .migration, .siteMove, .handover, .liveRestore, .standby, .interruptedRevert: .run
+            case .migration, .siteMove, .handover, .liveRestore, .standby, .interruptedRevert, .template: .run
             case .creation: .wait
             case .shortOperation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
             }
         case .reconcile:
             switch activity {
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove, .handover, .liveRestore,
-                .standby, .interruptedRevert:
+                .standby, .interruptedRevert, .template:
                 .run
             case .shortOperation, .creation, .saving: .wait
             }
         case .create, .step:
             switch activity {
-            case .migration, .siteMove, .handover, .liveRestore, .standby, .interruptedRevert: .run
+            case .migration, .siteMove, .handover, .liveRestore, .standby, .interruptedRevert, .template: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             }
         }

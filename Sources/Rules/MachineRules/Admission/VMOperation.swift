@@ -4,6 +4,8 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
     case start, restart, shutDown, powerOff, save, migrate, moveToSite, change, snapshot, clone, backUp, moveDisks, convertDisks, delete
     /// Pauses, resumes or resets the guest.
     case control
+    /// Changes the name, description or tags of a template, or converts it to a VM.
+    case editTemplate
 
     // Work of the node.
     case create, replicate, growDisk, restartAfterCrash
@@ -24,7 +26,8 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
         switch self {
         case .create: .creation
         case .save: .saving
-        case .start, .restart, .shutDown, .powerOff, .migrate, .moveToSite, .change, .snapshot, .clone, .backUp, .moveDisks, .convertDisks,
+        case .start, .restart, .shutDown, .powerOff, .migrate, .moveToSite, .change, .editTemplate, .snapshot, .clone, .backUp, .moveDisks,
+            .convertDisks,
             .delete, .control, .replicate, .growDisk, .restartAfterCrash, .drain, .rescue, .hostShutdown, .clusterShutdown, .failover,
             .reconcile, .step:
             .shortOperation
@@ -53,7 +56,7 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
         case .control: .monitor
         case .start, .restart, .shutDown, .delete: .process
         case .migrate, .moveToSite, .drain, .rescue, .clone, .backUp, .moveDisks, .convertDisks: .disks
-        case .save, .change, .snapshot: .diskContent
+        case .save, .change, .editTemplate, .snapshot: .diskContent
         }
     }
 
@@ -87,6 +90,8 @@ public enum VMActivity: Hashable, Sendable, CaseIterable {
     case standby
     /// Only some disks have been reverted to a snapshot.
     case interruptedRevert
+    /// The VM is a template.
+    case template
 
     /// Whether the activity holds the lock for as long as it takes to read or write whole disks.
     public var isBulkCopy: Bool { isReadOnlyCopy || [.diskMove, .conversion, .zeroing].contains(self) }
