@@ -415,7 +415,7 @@ enum Samples {
             moveDisksRequest, snapshot,
             [snapshot], SnapshotEstimate(pause: .seconds(8), of: VMName(unchecked: "till")),
             snapshotRequest, image, [image],
-            addImageRequest,
+            addImageRequest, DeployRequest(vms: [DeployedVM(name: web)]),
             roomGrant,
         ] + roomOrders
 

@@ -83,7 +83,7 @@ extension VMDefinition {
             copy.interfaces[index].addresses = nil
             network = network.map { Self.naming(interface, in: $0) }
         }
-        copy.cloudInit?.network = network.flatMap { EmbeddedYAML.hasFixedAddress($0) ? nil : $0 }
+        copy.cloudInit?.network = network.flatMap { EmbeddedYAML.fixedAddresses(in: $0).isEmpty ? $0 : nil }
         return copy
     }
 }

@@ -36,7 +36,7 @@ extension DefinitionRules {
     }
 
     /// The forms of OpenSSH, PEM and PuTTY.
-    static func holdsPrivateKey(_ text: String) -> Bool {
+    package static func holdsPrivateKey(_ text: String) -> Bool {
         text.contains("PRIVATE KEY-----") || text.contains("PuTTY-User-Key-File-")
     }
 

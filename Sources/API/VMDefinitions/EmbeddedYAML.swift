@@ -44,25 +44,25 @@ enum EmbeddedYAML {
         }
     }
 
-    /// Whether network configuration for cloud-init gives an adapter an IP address (`addresses` in version 2, `address` in version 1).
-    static func hasFixedAddress(_ text: String) -> Bool {
-        func find(_ node: Node) -> Bool {
+    /// The static IP addresses in a network configuration for cloud-init (`addresses` in version 2, `address` in version 1).
+    static func fixedAddresses(in text: String) -> [String] {
+        func find(_ node: Node, isAddress: Bool) -> [String] {
             switch node {
-            case .sequence(let sequence): sequence.contains(where: find)
+            case .sequence(let sequence): return sequence.flatMap { find($0, isAddress: isAddress) }
+            // Netplan allows an address as the key of its options.
+            case .mapping(let mapping) where isAddress: return mapping.compactMap { $0.key.scalar?.string }
             case .mapping(let mapping):
-                mapping.contains { key, value in
-                    switch key.scalar?.string {
-                    case "addresses", "address": true
-                    // Addresses of others.
-                    case "nameservers", "routes": false
-                    default: find(value)
-                    }
+                return mapping.flatMap { pair -> [String] in
+                    let key = pair.key.scalar?.string ?? ""
+                    return ["nameservers", "routes"].contains(key)
+                        ? [] : find(pair.value, isAddress: ["addresses", "address"].contains(key))
                 }
-            default: false
+            case .scalar(let scalar) where isAddress: return [scalar.string]
+            default: return []
             }
         }
-        guard !hasManyAliases(text), let root = try? compose(yaml: text) else { return false }
-        return !hasAnchor(root) && find(root)
+        guard !hasManyAliases(text), let root = try? compose(yaml: text), !hasAnchor(root) else { return [] }
+        return find(root, isAddress: false)
     }
 
     /// The fields as a text of their own, without comments.

@@ -54,6 +54,9 @@ extension MachineService {
         .onOwner(Endpoints.deleteDisk, needsQuorumTo: "delete a disk") { _, vm, call in
             try await DiskDeletion.delete(vm, disk: call.text("disk"))
         },
+        .onOwner(Endpoints.deployTemplate, needsQuorumTo: "create a VM") { service, _, call in
+            try await service.deploy(call.body, from: call.name())
+        },
         .onOwner(Endpoints.cancelBackup) { _, vm, _ in try await FileBackup.cancelBackup(vm) },
         .onOwner(Endpoints.snapshots) { _, vm, _ in try await Snapshots.all(vm) },
         .onOwner(Endpoints.snapshotEstimate) { _, vm, _ in try await Snapshots.estimate(vm) },

@@ -27,6 +27,13 @@ extension RequestScope {
         if let tag = decisive.first { try requireAdministrator(to: "add or remove the tag \(tag), because it controls access to VMs") }
     }
 
+    /// New VMs inherit the tags of their template, unless the request has its own.
+    func requireMayDeploy(_ request: DeployRequest) async throws {
+        guard case .user(_, let role, _) = caller, role < .administrator else { return }
+        let template = try await node.call(Endpoints.machine, call.text("name")).machine.definition
+        try await requireMayTag(Set(request.tags ?? template.tags ?? []))
+    }
+
     /// A change as the caller may ask for it.
     ///
     /// Whoever sees some machines only leaves their tags as they are, and names nothing of the cluster that they do not have already. What he is not

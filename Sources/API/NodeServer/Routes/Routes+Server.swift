@@ -40,6 +40,7 @@ extension Routes {
                 try await scope.requireMayName(call.body.hostFiles)
                 try await scope.requireMayTag(Set(call.body.definition.tags ?? []))
             },
+            before(Endpoints.deployTemplate) { try await $0.requireMayDeploy($1.body) },
             Route(Endpoints.changeMachine) { scope, call in
                 try await scope.requireMayName(call.body.definition.hostFiles)
                 return try await node.handle(call.with(body: scope.permitted(call.body)))

@@ -88,11 +88,7 @@ struct CreateMachine: RemoteCommand {
         }
         do {
             // One byte more than is allowed: a device or a huge file by mistake must not fill the memory.
-            let limit = VMDefinitionFile.maximumByteCount + 1
-            let handle = file == "-" ? FileHandle.standardInput : try FileHandle(forReadingFrom: URL(fileURLWithPath: file))
-            var read = Data()
-            while read.count < limit, let more = try handle.read(upToCount: limit - read.count), !more.isEmpty { read += more }
-            data = read
+            data = try read(file, limit: VMDefinitionFile.maximumByteCount + 1)
         } catch {
             throw CommandFailure(
                 message: "\(name) cannot be read: \(Self.reason(error)) `apus vm create --help` shows a minimal definition.")
@@ -102,6 +98,14 @@ struct CreateMachine: RemoteCommand {
         } catch {
             throw CommandFailure(message: error.description)
         }
+    }
+
+    /// Reads at most `limit` bytes of a file, or of standard input for `-`.
+    static func read(_ file: String, limit: Int) throws -> Data {
+        let handle = file == "-" ? FileHandle.standardInput : try FileHandle(forReadingFrom: URL(fileURLWithPath: file))
+        var data = Data()
+        while data.count < limit, let more = try handle.read(upToCount: limit - data.count), !more.isEmpty { data += more }
+        return data
     }
 
     static func reason(_ error: any Error) -> String {

@@ -113,6 +113,7 @@ extension VMStatus {
     var displayState: String {
         guard state == .stopped else { return state.rawValue }
         if let role = replication?.role, !role.mayRun { return role.rawValue }
+        if machine.definition.isTemplate == true { return "template" }
         return savedAt != nil ? "saved" : state.rawValue
     }
 }

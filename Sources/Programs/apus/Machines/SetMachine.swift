@@ -51,7 +51,9 @@ struct SetMachine: RemoteCommand {
                                      limit a network adapter, in each direction
               cdrom=IMAGE|empty      the media in the CD-ROM drives, separated by
                                      commas; none removes all drives
-              boot=cdrom,root        the boot order
+              boot=cdrom,root        the boot order; network or network.NAME boots
+                                     from the first or the named adapter (PXE)
+              template=yes|no        convert a stopped VM to a template, or back
 
             HIGH AVAILABILITY POLICY
               start=auto|manual      if its node fails, restart the VM on another node

@@ -20,7 +20,8 @@ struct VMCommand: AsyncParsableCommand {
             List.self, Show.self, CreateMachine.self, ImportMachine.self, Start.self, Stop.self, MachineConsole.self, MachineScreen.self,
             RestartMachine.self, ResetMachine.self, PauseMachine.self, ResumeMachine.self, SaveMachine.self,
             SetMachine.self, EditMachine.self, SwitchToVirtio.self,
-            RenameMachine.self, CloneMachine.self, BackUpMachine.self, MoveDisks.self, ConvertDisks.self, DeleteDisk.self,
+            RenameMachine.self, CloneMachine.self, DeployTemplate.self, BackUpMachine.self, MoveDisks.self, ConvertDisks.self,
+            DeleteDisk.self,
             SnapshotCommand.self,
             MigrateMachine.self, MoveMachine.self,
             Delete.self,
@@ -39,6 +40,7 @@ struct VMCommand: AsyncParsableCommand {
                   apus vm list --json | jq -r '.[] | select(.owner == "n1") | .machine.definition.name'
                 """)
         @Flag(help: "List the deleted VMs that can still be restored.") var deleted = false
+        @Flag(help: "List only templates.") var templates = false
         @Option(help: "List only VMs with this tag. If repeated, a VM must have all the tags.", transform: MachineTag.parse)
         var tag: [MachineTag] = []
         /// What the firmware of a machine with Secure Boot trusts.
@@ -48,8 +50,8 @@ struct VMCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
 
         func validate() throws {
-            if deleted, !tag.isEmpty || secureBootKeys != nil {
-                throw ValidationError("--deleted cannot be combined with --tag or --secure-boot-keys.")
+            if deleted, templates || !tag.isEmpty || secureBootKeys != nil {
+                throw ValidationError("--deleted cannot be combined with --templates, --tag or --secure-boot-keys.")
             }
         }
 
@@ -60,11 +62,12 @@ struct VMCommand: AsyncParsableCommand {
             }
             let machines = try await client.machines().filter { status in
                 let definition = status.machine.definition
+                if templates, definition.isTemplate != true { return false }
                 return Set(definition.tags ?? []).isSuperset(of: tag)
                     && (secureBootKeys.map { definition.isTrusted && definition.hasOldKeys == ($0 == .old) } ?? true)
             }
             try show(machines) {
-                machines.isEmpty && (!tag.isEmpty || secureBootKeys != nil) ? "No VM matches the filter." : Self.text(machines)
+                machines.isEmpty && (templates || !tag.isEmpty || secureBootKeys != nil) ? "No VM matches the filter." : Self.text(machines)
             }
         }
 
@@ -163,6 +166,7 @@ struct VMCommand: AsyncParsableCommand {
                 pairs.append(("  Limit", disk.limitText))
             }
             for disk in status.machine.detached ?? [] { pairs.append(("Disk \(disk.name)", Units.bytes(disk.byteCount) + ", detached")) }
+            pairs.append(("Boot order", definition.boot?.joined(separator: ", ")))
             for drive in definition.cdroms ?? [] { pairs.append(("CD-ROM", drive.image?.rawValue ?? "empty")) }
             for interface in definition.interfaces {
                 pairs.append(
