@@ -56,7 +56,7 @@ struct ModelCluster {
                 if let s3 = plan.s3 { inventory.backupPlans[index].s3 = s3.normalized }
             }
         case .removeBackupPlan(let plan): inventory.backupPlans.removeAll { $0 == plan }
-        case .createVM(let definition, _, _): try create(definition)
+        case .createVM(let definition, _, _, _): try create(definition)
         case .deleteVM(let definition): inventory.vms.removeAll { $0.machine.name == definition.name }
         case .changeVM(var new, let old, var immediate):
             try update(old.name) {

@@ -32,6 +32,11 @@
 --- {name: vm, policy: {ready: "port:389", failback: always, drain: stop}}
 --- {name: vm, policy: {ready: 120s, readyTimeout: 300s, drainDowntime: 1.5s, after: []}}
 --- {name: vm, policy: {}}
+--- {name: base, memory: 64M, disks: [{name: a, size: 8M, thin: true}], template: true}
+--- {name: copy, memory: 64M, disks: [{name: a}], from: base, networks: [{name: lan, bridge: br0}], boot: [a, network]}
+--- {name: base, memory: 96M, disks: [{name: a}], template: false}
+--- {name: base, state: absent}
+--- {name: copy, state: absent}
 --- {kind: backup-plan, name: nightly, repository: /REPOSITORY, tag: unused}
 --- {kind: backup-plan, name: nightly, repository: /REPOSITORY, tag: unused, vms: [vm, dc], at: "3:15", every: 4h, timeZone: Europe/Berlin}
 --- {kind: backup-plan, name: nightly, repository: /REPOSITORY, tag: unused, keep: "48h, 7d", verify: false, appendOnly: false}

@@ -15,9 +15,10 @@ extension ApplyStep {
             self.init(old == nil ? .create : .update, .backupPlan, new.name)
             changes = Self.differences(new.fields, from: old?.fields)
             (before, after) = (old.map(ManifestWriter.yaml), ManifestWriter.yaml(of: new))
-        case .createVM(let new, _, let images):
+        case .createVM(let new, _, let images, let template):
             self.init(.create, .vm, new.name)
             changes = Self.resources(of: new, images: images)
+            if let template { changes.append("disks from template \(template)") }
             after = ManifestWriter.yaml(of: new)
         case .changeVM(let new, let old, let immediate):
             self.init(.update, .vm, old.name)

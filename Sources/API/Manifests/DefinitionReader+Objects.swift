@@ -41,7 +41,7 @@ extension DefinitionReader {
         if top.keys.allSatisfy(common.contains) {
             name = fields(of: root, path: "", allowed: common).flatMap { requiredName($0) }
         } else {
-            additionalFields = ["kind", "state", "policy", "image", "volume"]
+            additionalFields = ["kind", "state", "policy", "image", "volume", "from"]
             definition = self.definition(root, newID: id(VMName(unchecked: top["name"]?.scalar?.string ?? "")))
             name = definition?.name
         }
@@ -49,6 +49,7 @@ extension DefinitionReader {
         let images = top["image"].map { self.images($0, disks: definition?.disks.map(\.name) ?? []) } ?? [:]
         var vm = DesiredVM(name: name, source: source(lineOffset))
         (vm.state, vm.definition, vm.policy, vm.volume, vm.images) = (state ?? .present, definition, policy, volume, images)
+        vm.template = text(top, "from").flatMap { parsedName($0, "from") }
         return vm
     }
 

@@ -33,7 +33,7 @@ public struct ApplyPlan: Sendable {
         case stopVM(VMName, force: Bool)
         /// `immediate` contains the part of the change that needs no restart.
         case changeVM(VMDefinition, from: VMDefinition, immediate: VMDefinition)
-        case createVM(VMDefinition, volume: String?, images: [String: String])
+        case createVM(VMDefinition, volume: String?, images: [String: String], template: VMName?)
         case setPolicy(VMName, MachinePolicy, from: MachinePolicy)
         case setBackupPlan(BackupPlan, from: BackupPlan?)
         case startVM(VMName)

@@ -42,6 +42,8 @@ public struct DesiredVM: Sendable {
     package var volume: String?
     /// The source images of a new VM, by disk name.
     package var images: [String: String] = [:]
+    /// The template whose disks a new VM copies.
+    package var template: VMName?
 
     package init(name: VMName, source: DocumentSource) {
         self.name = name

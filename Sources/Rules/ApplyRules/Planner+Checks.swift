@@ -20,7 +20,7 @@ extension Planner {
         if let volume = target.desired.volume, !inventory.volumes.contains(volume) {
             reject(source, "volume", "There is no volume with this label. See: apus disk list")
         }
-        for (index, disk) in target.definition.disks.enumerated() {
+        for (index, disk) in target.definition.disks.enumerated() where !target.copiesTemplate {
             guard let image = target.desired.images[disk.name] else {
                 if disk.byteCount == 0 { reject(source, "disks[\(index)].size", "is missing. Specify a size such as 20 GiB, or an image.") }
                 continue

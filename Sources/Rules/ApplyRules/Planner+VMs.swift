@@ -60,12 +60,16 @@ extension Planner {
             for adapter in vm.machine.definition.interfaces { macOwners[adapter.mac] = vm.machine.definition }
         }
         for vm in obsolete + targets.compactMap(\.status) { definitions[vm.machine.name] = nil }
-        for target in targets {
+        // A template can be defined in the same files as the VMs that copy it.
+        for target in targets.filter({ !$0.copiesTemplate }) + targets.filter(\.copiesTemplate) {
+            checkTemplateState(target)
             let (definition, source) = (target.definition, target.source)
             definitions[definition.name] = definition
             guard let status = target.status else {
                 checkCreation(target)
-                add(.createVM(definition, volume: target.desired.volume, images: target.desired.images), source)
+                let (desired, complete) = (target.desired, inheritingDisks(target))
+                definitions[definition.name] = complete
+                add(.createVM(complete, volume: desired.volume, images: desired.images, template: desired.template), source)
                 continue
             }
             checkAvailability(of: status, source)
@@ -132,6 +136,9 @@ extension Planner {
         checkAvailability(of: vm, source)
         if source == nil, vm.isPoweredOn || vm.savedAt != nil, !options.force {
             reject(nil, "", "Cannot prune \(vm.machine.name), because it is running or saved. Add it to the files, or use --force.")
+        }
+        if source == nil, vm.latestDefinition.isTemplate == true, !options.force {
+            reject(nil, "", "Cannot prune the template \(vm.machine.name). Add it to the files, or use --force.")
         }
         planStop(of: vm, source)
         add(.deleteVM(vm.latestDefinition), source)

@@ -21,6 +21,9 @@ struct VMTarget {
 
     var source: DocumentSource { desired.source }
 
+    /// Whether the VM is new and gets its disks from a template.
+    var copiesTemplate: Bool { status == nil && desired.template != nil }
+
     /// Whether the guest runs while its definition is changed.
     var staysOn: Bool { status?.isPoweredOn == true && desired.state != .stopped }
 
@@ -46,6 +49,7 @@ extension VMDefinition {
     fileprivate mutating func inherit(from status: VMStatus, omittedIn source: DocumentSource) {
         let (old, running) = (status.latestDefinition, status.machine.definition)
         id = old.id
+        if !source.has("template") { isTemplate = old.isTemplate }
         hotAdded = old.hotAdded
         if !source.has("machine") { machineType = old.machineType }
         resolvePCILayout(default: old.pciLayout)

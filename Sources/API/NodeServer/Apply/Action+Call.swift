@@ -33,8 +33,10 @@ extension ApplyPlan.Action {
         case .setNetwork(let network, _): request(Endpoints.setNetwork, nil, network)
         case .stopVM(let name, let force): request(Endpoints.stopMachine, name, .init(force: force))
         case .changeVM(let new, let old, _): request(Endpoints.changeMachine, old.name, .init(definition: new, basis: old))
-        case .createVM(let new, let volume, let images):
-            request(Endpoints.createMachine, nil, .init(definition: new, volume: volume, images: images, startsOnBestNode: true))
+        case .createVM(let new, let volume, let images, let template):
+            request(
+                Endpoints.createMachine, nil,
+                .init(definition: new, volume: volume, images: images, copyOf: template, startsOnBestNode: true))
         case .setPolicy(let name, let policy, _): request(Endpoints.setPolicy, name, policy)
         case .setBackupPlan(let plan, _): request(Endpoints.setBackupPlan, nil, .init(plan: plan))
         case .startVM(let name): request(Endpoints.startMachine, name, NoContent())

@@ -91,7 +91,7 @@ struct ApplyRun: Sendable {
 
     /// The checks that need the node's files or a backup repository.
     private func preflight(_ action: ApplyPlan.Action, _ inventory: ClusterInventory) async throws {
-        if case .createVM(_, _, let images) = action, let path = images.values.filter({ $0.hasPrefix("/") && !Self.isFile($0) }).min() {
+        if case .createVM(_, _, let images, _) = action, let path = images.values.filter({ $0.hasPrefix("/") && !Self.isFile($0) }).min() {
             throw APIError(.notFound, "The image \(quoted(path)) is not a file on the node. Copy it there, or see: apus image add --help")
         }
         guard case .setBackupPlan(var plan, _) = action else { return }
