@@ -268,6 +268,12 @@ let package = Package(
                 "VMProcess", "VMRuntime", logging,
             ]),
         library(
+            "Node/VMImporter",
+            [
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "DurableFiles", "Executors", "MachineRules", "NodeClient",
+                "NodeContext", "NodeStorage", "Processes", "SourceDisks", "SourceHosts", "VMImport", "VMRuntime", crypto, logging,
+            ]),
+        library(
             "Node/VMReplication",
             [
                 "ByteStreams", "CZlib", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles", "Executors",
@@ -307,9 +313,8 @@ let package = Package(
             "Node/NodeService",
             [
                 "ClusterAPI", "ClusterAdmin", "ClusterModel", "Executors", "Failover", "Membership", "NodeContext",
-                "NodeHost", "NodeMonitoring", "NodeStorage", "NodeUsers", "QEMU", "SharedDisks", "SiteLink", "VMBackup", "VMReplication",
-                "VMRuntime",
-                "ValidationReport", lifecycle, logging,
+                "NodeHost", "NodeMonitoring", "NodeStorage", "NodeUsers", "QEMU", "SharedDisks", "SiteLink", "VMBackup", "VMImporter",
+                "VMReplication", "VMRuntime", "ValidationReport", lifecycle, logging,
             ]),
 
         // What users run.
@@ -400,8 +405,7 @@ let package = Package(
                 "ClusterAPI", "ClusterAdmin", "ClusterModel", "ClusterRules", "DataPath", "KernelDisks", "Membership", "NodeContext",
                 "NodeHost",
                 "NodeIdentity", "NodeMonitoring", "NodeStorage", "NodeUsers", "RecoveryPoints", "SeededRandom", "VMBackup", "VMProcess",
-                "VMReplication",
-                "VMRuntime", logging,
+                "MachineRules", "Processes", "VMImporter", "VMReplication", "VMRuntime", logging,
             ]),
         tests(
             "MembershipTests",

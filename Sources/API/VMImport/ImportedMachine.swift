@@ -14,10 +14,12 @@ public struct ImportedMachine: Hashable, Sendable, Encodable {
     public var leftOut: [String]
     /// Messages that state the selected disk buses and adapter models, and the reasons.
     public var hardware: [String]
+    /// The source network of each adapter, in order.
+    public var networks: [String]
 
     public init(
         definition: VMDefinition, images: [String: String], missingImages: [String: String] = [:], originals: [String: OriginalDisk] = [:],
-        leftOut: [String] = [], hardware: [String] = []
+        leftOut: [String] = [], hardware: [String] = [], networks: [String] = []
     ) {
         self.originals = originals
         self.definition = definition
@@ -25,6 +27,14 @@ public struct ImportedMachine: Hashable, Sendable, Encodable {
         self.missingImages = missingImages
         self.leftOut = leftOut
         self.hardware = hardware
+        self.networks = networks
+    }
+
+    /// The definition in which each disk with an image has size 0. The disk then gets the size of its image, which may have grown.
+    public var definitionWithoutImageSizes: VMDefinition {
+        var result = definition
+        for index in result.disks.indices where images[result.disks[index].name] != nil { result.disks[index].byteCount = 0 }
+        return result
     }
 }
 

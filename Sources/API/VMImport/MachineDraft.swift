@@ -138,7 +138,7 @@ struct MachineDraft {
         }
         return ImportedMachine(
             definition: definition, images: images.found, missingImages: images.missing, originals: images.originals, leftOut: notes,
-            hardware: hardware)
+            hardware: hardware, networks: adapters.prefix(definition.interfaces.count).map(\.network))
     }
 
     // MARK: Parts
@@ -238,8 +238,9 @@ struct MachineDraft {
                     """
                 )
             }
-            result.append(
-                VMInterface(name: name, mac: mac ?? .derived(machine: id, adapter: name), bridge: bridge ?? "", hasMACFilter: true))
+            var interface = VMInterface(name: name, mac: mac ?? .derived(machine: id, adapter: name), bridge: "", hasMACFilter: true)
+            interface.link = bridge ?? ""
+            result.append(interface)
         }
         if !renewed.isEmpty {
             notes.append(

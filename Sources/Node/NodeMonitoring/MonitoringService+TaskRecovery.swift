@@ -22,6 +22,8 @@ extension MonitoringService {
         for task in taskLog.unfinished where [.change, .drain].contains(task.kind) && task.canCancel != nil {
             let goal = taskLog.unfinishedGoals[task.id]
             guard task.operation != nil || goal != nil else { continue }
+            // An import resumes under the same ID.
+            if task.isCall(of: Endpoints.startImport) { continue }
             if task.isCall(of: Endpoints.updateCluster) {
                 followUpdate(task.id, startedAt: task.startedAt, by: task.requestedBy)
                 continue

@@ -7,6 +7,7 @@ import NodeMonitoring
 import NodeUsers
 import SiteLink
 import VMBackup
+import VMImporter
 import VMReplication
 import VMRuntime
 
@@ -29,6 +30,7 @@ extension NodeService {
         add(UserService.routes) { try $0.requireCluster().users }
         add(BackupService.routes) { try $0.requireCluster().backups }
         add(ReplicationService.routes) { try $0.requireCluster().replication }
+        add(ImportService.routes) { try $0.requireCluster().imports }
         add(NetworkService.routes) { try $0.requireCluster().networks }
         add(NotificationService.routes) { try $0.requireCluster().notifications }
         return routes

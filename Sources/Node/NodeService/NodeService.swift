@@ -16,6 +16,7 @@ import ServiceLifecycle
 import SharedDisks
 import SiteLink
 import VMBackup
+import VMImporter
 import VMReplication
 import VMRuntime
 import ValidationReport
@@ -52,6 +53,7 @@ public struct NodeService: Service {
         let condition: ConditionMonitor
         let failover: FailoverCoordinator
         let notifier: Notifier
+        let imports: ImportService
     }
 
     /// - Parameter context: Lets the node join a cluster; nil with a fixed list of nodes.
@@ -117,7 +119,7 @@ public struct NodeService: Service {
                 condition: ConditionMonitor(environment: environment, context: context, storage: storage, volumes: access),
                 failover: FailoverCoordinator(
                     environment: environment, context: context, machines: machines, storage: storage, volumes: access),
-                notifier: Notifier(context: context, logger: logger))
+                notifier: Notifier(context: context, logger: logger), imports: try ImportService(machines: machines))
             context.delegate.use(storage, environment.gate)
             try await context.open(for: membership, machineGroup: host.machineUser.groupID, now: Date(), logger: logger)
         } else {
@@ -162,6 +164,7 @@ public struct NodeService: Service {
                     group.addTask { await cluster.users.run() }
                     group.addTask { await cluster.sites.run() }
                     group.addTask { await cluster.backups.run() }
+                    group.addTask { await cluster.imports.run() }
                     group.addTask { await cluster.replication.run() }
                     group.addTask { await cluster.condition.run() }
                     group.addTask { await cluster.failover.run() }

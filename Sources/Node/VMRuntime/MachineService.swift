@@ -141,6 +141,7 @@ extension MachineService: MachineOperations {
         }
         // Nobody wants it any more.
         if await maker.cancel(name), roster[name] == nil { return }
+        if try await cancelImport(of: name) { return }
         guard let owner = try await remoteOwner(of: name) else {
             return try await Deletion.delete(controller(of: name), purges: purges)
         }

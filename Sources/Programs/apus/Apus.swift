@@ -32,6 +32,7 @@ struct Apus: AsyncParsableCommand {
             InitCommand.self,
             VMCommand.self,
             MigrationCommand.self,
+            ImportCommand.self,
             BackupCommand.self,
             ReplicaCommand.self,
             NetworkCommand.self,

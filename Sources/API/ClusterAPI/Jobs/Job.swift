@@ -9,7 +9,7 @@ import Synchronization
 public final class Job: Sendable {
     /// The component that a job belongs to.
     public enum Category: Hashable, Sendable, CaseIterable {
-        case request, migration, siteMove, creation, backup, image, repositoryCheck, validation, clusterChange
+        case request, migration, siteMove, creation, backup, image, repositoryCheck, validation, clusterChange, vmImport
         /// Work that the cluster runs without a waiting request.
         case background
         /// A request of the previous node service, whose outcome is being determined.

@@ -84,7 +84,7 @@ package actor UploadFolder {
     func upload(at path: String) -> FileUpload? { ids().lazy.compactMap { self.read($0)?.upload }.first { $0.path == path } }
 
     /// Removes a file that is an image now; any other one stays.
-    func finish(_ path: String) { if let upload = upload(at: path) { remove(upload.id) } }
+    package func finish(_ path: String) { if let upload = upload(at: path) { remove(upload.id) } }
 
     /// Removes what nobody goes on with. Cheap to call often.
     func tidy() {

@@ -10,6 +10,7 @@ package struct StoredMachine: Codable, Hashable, Sendable {
         didSet {
             replicaBaseline?.follow(machine)
             backupBaseline?.follow(machine)
+            if machine.isIncomplete != true { importing = nil }
         }
     }
     /// A cache of the desired state in the log. With a fixed list of nodes, it is the only copy.
@@ -47,6 +48,8 @@ package struct StoredMachine: Codable, Hashable, Sendable {
     var backup: String?
     /// Set while it moves to or from another site.
     package var siteMove: StoredSiteMove?
+    /// Set while an import fills the disks of the incomplete VM.
+    var importing: ImportReservation?
 
     struct IncomingMigration: Codable, Hashable, Sendable {
         var migration: UUID

@@ -16,6 +16,7 @@ extension VMController {
         if departure != nil { conditions.append(.migration) }
         if isMovingBetweenSites { conditions.append(isReceiving ? .handover : .siteMove) }
         if stored.incoming != nil || !isHere { conditions.append(.handover) }
+        if stored.importing != nil { conditions.append(.importing) }
         if stored.machine.origin != nil { conditions.append(.liveRestore) }
         return conditions
     }

@@ -13,7 +13,9 @@ import VMProcess
 /// Creation of the VM, and the cleanup after an interrupted creation or deletion.
 extension VMController {
     /// Fills its disks. From then on it can be started.
-    func make(_ fill: @Sendable () async throws -> Void) async throws(APIError) {
+    ///
+    /// - Parameter importID: The import for which the VM stays incomplete.
+    func make(importID: UUID? = nil, _ fill: @Sendable () async throws -> Void) async throws(APIError) {
         try await enter(for: .create) { () async throws(APIError) in
             defer { copies.making = nil }
             var isFilled = false
@@ -23,6 +25,12 @@ extension VMController {
                 record = try await registry.findRecord(of: stored.machine)
                 try await fill()
                 try Task.checkCancellation()
+                if let importID {
+                    guard let entry = await logEntry, entry.owner == registry.nodeID else {
+                        throw error(.busy, "\(name) is not assigned to \(node). Try again.")
+                    }
+                    return try update { $0.importing = ImportReservation(id: importID, epoch: entry.epoch) }
+                }
                 isFilled = true
                 try await toItsEnd { [machine = stored.machine] () async throws in
                     try await self.registry.complete(machine, requestedBy: self.requester)
@@ -65,7 +73,7 @@ extension VMController {
 
     /// Removes what was left of a creation or deletion that broke off.
     func finishIncomplete() async {
-        guard stored.machine.isIncomplete == true, copies.making == nil else { return }
+        guard stored.machine.isIncomplete == true, copies.making == nil, stored.importing == nil else { return }
         await ifFree(for: .step) {
             let name = name
             do {

@@ -118,6 +118,7 @@ actor VMController: ManagedVM {
             if note == nil || copies.restoring.problem != nil { note = LiveRestore.restoringNote(self) ?? note }
             if let copying = copies.progress?.fraction { note = "Copying disks: \(Int(copying * 100))%." }
             if let memory = copies.memory { note = memory.note }
+            if stored.importing != nil { note = "The VM is being imported. See: apus import show \(name)" }
             if let making = copies.making { note = making.note }
             if stored.incoming != nil { state = .incoming }
             if record == nil, stored.incoming == nil, local == nil { state = .unknown }

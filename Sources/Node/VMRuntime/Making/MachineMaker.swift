@@ -97,13 +97,15 @@ package actor MachineMaker: MachinePart {
     ///   - sources: What its disks begin with, by disk.
     ///   - original: The machine that it is a copy of.
     ///   - parts: Of the backup that it is made of.
+    ///   - importID: The import that fills the disks afterward, and completes the VM.
     package func make(
         _ request: CreateMachineRequest, from sources: [String: DiskSource],
-        _ original: (controller: any VMHandle, machine: VirtualMachine)?, _ parts: BackupParts?, _ progress: DiskProgress
+        _ original: (controller: any VMHandle, machine: VirtualMachine)?, _ parts: BackupParts?, _ progress: DiskProgress,
+        importID: UUID? = nil
     ) async throws(APIError) -> VMStatus {
         try requireCluster(forHardwareOf: await withKnownFilters(request.definition))
         let complete = try await addingDrivers(
-            to: try await choosingProcessor(await withKnownFilters(request.definition)), hasSystem: !sources.isEmpty)
+            to: try await choosingProcessor(await withKnownFilters(request.definition)), hasSystem: !sources.isEmpty || importID != nil)
         var definition = try MachineImages.fit(complete, to: sources.mapValues(\.byteCount), on: node)
         definition.hotAdded = nil
         if definition.isTemplate == false { definition.isTemplate = nil }
@@ -121,7 +123,8 @@ package actor MachineMaker: MachinePart {
             AllocationRequest(definition: definition, volume: request.volume, owner: node, thinRoom: thinRoom))
         // The configuration has it in the step in which the machine becomes complete.
         machine.origin = parts?.origin
-        return try await self.complete(machine, progress, awaitsPlacement: request.startsOnBestNode) { [machine] () async throws in
+        return try await self.complete(machine, progress, awaitsPlacement: request.startsOnBestNode, importID: importID) {
+            [machine] () async throws in
             if let replica = parts?.testOf {
                 let command = ClusterCommand.changeReplication(
                     vm: machine.definition.id, change: .createTest(original: replica, rehearsal: parts?.rehearsal))
@@ -133,11 +136,12 @@ package actor MachineMaker: MachinePart {
 
     /// Adds an allocated VM to this node, fills its disks, and marks it as complete.
     package func complete(
-        _ machine: VirtualMachine, _ progress: DiskProgress, awaitsPlacement: Bool? = nil, fill: @Sendable () async throws -> Void
+        _ machine: VirtualMachine, _ progress: DiskProgress, awaitsPlacement: Bool? = nil, importID: UUID? = nil,
+        fill: @Sendable () async throws -> Void
     ) async throws(APIError) -> VMStatus {
         let stored = StoredMachine(machine: machine, shouldRun: false, isConfirmed: true, awaitsPlacement: awaitsPlacement)
         let controller = VMController(stored, making: progress, tools: tools)
-        try await controller.make(fill)
+        try await controller.make(importID: importID, fill)
         return await controller.status
     }
 

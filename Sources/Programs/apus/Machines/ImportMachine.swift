@@ -12,14 +12,15 @@ struct ImportMachine: RemoteCommand {
         commandName: "import", abstract: "Import a VM from libvirt, VMware, Hyper-V or Proxmox. The VM is not started.",
         discussion: """
             Shows the resulting VM and the settings that cannot be imported, asks for confirmation, and copies the disks. Shut down the \
-            source VM before you import it.
+            source VM before you import it, or use --warm.
 
             FILE can be the output of `virsh dumpxml`, an OVF or OVA file, a VMware .vmx file, a Proxmox configuration \
             (/etc/pve/qemu-server/100.conf), a Hyper-V export directory, PowerShell output that describes a Hyper-V VM, or a VHDX file. \
             Apus looks for the disks at the paths in that file, and then in the file's directory.
 
-            With ssh://USER@HOST/VM, Apus reads the VM directly from a libvirt or Proxmox host and copies its disks over SSH. Apus \
-            changes nothing on the source host. To resume an interrupted import, run the same command again.
+            With ssh://USER@HOST/VM, Apus reads the VM directly from a libvirt or Proxmox host and copies its disks over SSH. If the \
+            node can log in (see `apus import host`), it writes them directly to the volume and resumes after an interruption. Otherwise, \
+            this command stages them on the local host, and you resume by running it again.
 
             EXAMPLES
               apus vm import web.xml --dry-run
@@ -27,24 +28,28 @@ struct ImportMachine: RemoteCommand {
               apus vm import /srv/export/web --memory 4GiB --vcpus 2 --bridge br0
               apus vm import 100.conf --disk scsi0=/srv/vm-100-disk-0.qcow2
               apus vm import ssh://root@oldhost/web1 --bridge br0
+              apus vm import ssh://root@oldhost/web1 --bridge network:office --warm
             """)
-    enum FirmwareChoice: String, ExpressibleByArgument, CaseIterable { case bios, uefi }
 
     @Argument(help: "The VM's configuration file, disk image or export directory, or ssh://USER@HOST/VM.", completion: .file())
     var file: String
     @Flag(help: "Create nothing. Print the VM as a definition for `apus vm create`, or as JSON with --json.") var dryRun = false
     @Flag(help: "Do not ask for confirmation.") var yes = false
+    @Flag(help: "With ssh://, copy the disks while the source VM runs, and keep them in sync until `apus import cutover`.") var warm = false
+    @Flag(help: "Queue the import on the node, and do not wait for it. See: apus import list") var detach = false
+    @Option(help: ArgumentHelp("With ssh://, trust the host key with this SHA256 fingerprint.", valueName: "fingerprint"))
+    var hostKey: String?
     @Option(help: "The name of the new VM.", transform: VMName.parse) var name: VMName?
     @Option(help: ArgumentHelp("The memory size, such as 4GiB.", valueName: "size"), transform: parseMemory) var memory: Int?
     @Option(help: ArgumentHelp("The number of vCPUs.", valueName: "number")) var vcpus: Int?
-    @Option(help: "The firmware that the guest was installed with.") var firmware: FirmwareChoice?
+    @Option(help: "The firmware that the guest was installed with.") var firmware: ImportFirmware?
     @Option(help: ArgumentHelp("The bus of all disks. By default, Apus selects it from the source.", valueName: "bus"))
     var diskBus: DiskBus?
     @Option(help: ArgumentHelp("The model of all network adapters. By default, Apus selects it from the source.", valueName: "model"))
     var adapterModel: AdapterModel?
     @Option(
         help: ArgumentHelp(
-            "Map a source network to a bridge on the nodes. Without a network name, map all remaining networks. Can be repeated.",
+            "Map a source network to a bridge, or to network:NAME. Without a source network, map all remaining ones. Can be repeated.",
             valueName: "[network=]bridge"))
     var bridge: [String] = []
     @Option(
@@ -54,14 +59,16 @@ struct ImportMachine: RemoteCommand {
     var disk: [String] = []
     @Option(
         help: ArgumentHelp(
-            "With ssh://, store the disks here until the VM is created. (default: a directory in /var/tmp)", valueName: "directory"))
+            "With ssh://, copy the disks to this directory first, with your own SSH login.", valueName: "directory"))
     var staging: String?
     @Option(help: ArgumentHelp("The volume for the disks. (default: the volume with the most free space)", valueName: "label"))
     var volume: String?
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        if let host = try SourceVM(file, access: .interactive) { return try await run(from: host, asking: client) }
+        let source = try SourceVM(file, access: .interactive)
+        if try await runOnNode(from: source, asking: client) { return }
+        if let source { return try await run(from: source, asking: client) }
         let path = URL(fileURLWithPath: file).path
         var machine = try Self.machine(at: path, in: LocalFiles(), try choices())
         if connection.node != nil {
@@ -86,7 +93,7 @@ struct ImportMachine: RemoteCommand {
         }
     }
 
-    private func confirm(_ plan: ImportPlan) throws {
+    func confirm(_ plan: ImportPlan) throws {
         guard !yes else { return }
         let question = "Import this VM as \(plan.machine.definition.name)?"
         try Question(text: question, refusal: "Nothing was created.", warning: plan.text(width: Console.width)).confirm()
@@ -96,7 +103,8 @@ struct ImportMachine: RemoteCommand {
         guard connection.node == nil else {
             throw CommandFailure(
                 message:
-                    "An import over SSH copies the disks to the local host, so you must run it on a node: ssh NODE apus vm import \(file)")
+                    "With --staging or --disk, the disks are copied to the local host. Run the command on a node: ssh NODE apus vm import \(file)"
+            )
         }
         let found = try await host.describe()
         var machine = try Self.machine(at: found.path, in: found.files, try choices())
@@ -128,7 +136,7 @@ struct ImportMachine: RemoteCommand {
                 message:
                     """
                     \(host.name) is running on the source host, so copies of its disks would be inconsistent. Shut it down first. \
-                    Nothing was created.
+                    To copy it while it runs, use --warm. Nothing was created.
                     """
             )
         case .suspended:
@@ -177,16 +185,12 @@ struct ImportMachine: RemoteCommand {
     }
 
     private func create(from machine: ImportedMachine, asking client: NodeClient) async throws {
-        var request = CreateMachineRequest(
-            definition: machine.definition, volume: volume, images: machine.images, originals: machine.originals)
-        // The image knows better than its description, which may be older.
-        for index in request.definition.disks.indices where machine.images[request.definition.disks[index].name] != nil {
-            request.definition.disks[index].byteCount = 0
-        }
+        let request = CreateMachineRequest(
+            definition: machine.definitionWithoutImageSizes, volume: volume, images: machine.images, originals: machine.originals)
         try await create(request, asking: client)
     }
 
-    private func choices() throws -> ImportChoices {
+    func choices() throws -> ImportChoices {
         var choices = ImportChoices()
         choices.name = name
         choices.memoryMiB = memory
@@ -226,6 +230,8 @@ struct ImportMachine: RemoteCommand {
         }
     }
 }
+
+extension ImportFirmware: ExpressibleByArgument {}
 
 extension DiskBus: ExpressibleByArgument {
     public init?(argument: String) { self.init(anyForm: argument) }

@@ -27,7 +27,7 @@ struct ImportPlan {
             let image = machine.images[disk.name] ?? (machine.missingImages[disk.name] == nil ? "empty" : "image missing")
             pairs.append(("Disk \(disk.name)", size + image))
         }
-        for interface in definition.interfaces { pairs.append(("Interface \(interface.name)", "\(interface.mac) on \(interface.bridge)")) }
+        for interface in definition.interfaces { pairs.append(("Interface \(interface.name)", "\(interface.mac) on \(interface.link)")) }
         func section(_ title: String, _ messages: [String]) -> String {
             let list = messages.map { "\n- " + Self.visible($0) }.joined()
             return list.isEmpty ? "" : "\n\n\(title):" + Paragraphs.wrapped(list, to: width)

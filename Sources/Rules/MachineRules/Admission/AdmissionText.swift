@@ -37,6 +37,7 @@ extension VMActivity {
         case .migration: "migration"
         case .siteMove: "site move"
         case .handover: "handover"
+        case .importing: "import"
         case .liveRestore: "live restore"
         case .standby: "replica role"
         case .interruptedRevert: "interrupted revert"
@@ -59,6 +60,7 @@ extension VMActivity {
         case .liveRestore:
             "\(vm) cannot be migrated, changed or copied until its disks are fully restored from the backup. "
                 + "The restore continues only while the VM is running. See: apus vm show \(vm)"
+        case .importing: "\(vm) cannot be used until its import is complete. See: apus import show \(vm)"
         case .standby: "\(vm) belongs to the other site. Run the command there."
         case .interruptedRevert: "A revert of \(vm) was interrupted. Complete it with: apus vm start \(vm)"
         case .template where operation == .start: VMDefinition.startRefusal(ofTemplate: vm)

@@ -20,33 +20,33 @@ extension VMOperation {
             switch activity {
             case .liveRestore: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
-            case .migration, .siteMove, .handover, .standby, .template: .refuse
+            case .migration, .siteMove, .handover, .standby, .template, .importing: .refuse
             case .interruptedRevert: .finishFirst
             }
         case .restart:
             switch activity {
             case .liveRestore, .interruptedRevert: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
-            case .migration, .siteMove, .handover, .standby, .template: .refuse
+            case .migration, .siteMove, .handover, .standby, .template, .importing: .refuse
             }
         case .control:
             switch activity {
             case .backup, .scheduledBackup, .clone, .diskMove, .zeroing, .liveRestore, .interruptedRevert: .run
             case .shortOperation, .creation, .saving, .conversion: .wait
-            case .migration, .siteMove, .handover, .standby, .template: .refuse
+            case .migration, .siteMove, .handover, .standby, .template, .importing: .refuse
             }
         case .shutDown:
             switch activity {
             case .liveRestore, .standby, .interruptedRevert, .template: .run
             case .shortOperation, .creation, .saving: .wait
-            case .handover: .refuse
+            case .handover, .importing: .refuse
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove: .cancel
             }
         case .powerOff:
             switch activity {
             case .liveRestore, .standby, .interruptedRevert, .template: .run
             case .creation: .wait
-            case .handover: .refuse
+            case .handover, .importing: .refuse
             case .shortOperation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove:
                 .cancel
             }
@@ -54,12 +54,12 @@ extension VMOperation {
             switch activity {
             case .standby, .interruptedRevert, .template: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
-            case .migration, .siteMove, .handover, .liveRestore: .refuse
+            case .migration, .siteMove, .handover, .liveRestore, .importing: .refuse
             }
         case .migrate, .moveToSite, .change, .editTemplate, .snapshot, .clone, .backUp:
             switch activity {
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
-            case .migration, .siteMove, .handover, .liveRestore, .standby: .refuse
+            case .migration, .siteMove, .handover, .liveRestore, .standby, .importing: .refuse
             case .interruptedRevert: .finishFirst
             case .template: self == .change || self == .snapshot ? .refuse : .run
             }
@@ -67,7 +67,7 @@ extension VMOperation {
             switch activity {
             case .standby, .template: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
-            case .migration, .siteMove, .handover, .liveRestore: .refuse
+            case .migration, .siteMove, .handover, .liveRestore, .importing: .refuse
             case .interruptedRevert: .finishFirst
             }
         case .delete:
@@ -75,17 +75,18 @@ extension VMOperation {
             case .liveRestore, .standby, .interruptedRevert, .template: .run
             case .shortOperation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover: .refuse
-            case .creation: .cancel
+            case .creation, .importing: .cancel
             }
         case .replicate:
             switch activity {
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .template: .run
             case .shortOperation, .creation, .saving, .migration, .siteMove, .handover, .interruptedRevert: .wait
-            case .liveRestore, .standby: .refuse
+            case .liveRestore, .standby, .importing: .refuse
             }
         case .growDisk:
             switch activity {
-            case .backup, .scheduledBackup, .clone, .zeroing, .siteMove, .liveRestore, .standby, .interruptedRevert, .template: .run
+            case .backup, .scheduledBackup, .clone, .zeroing, .siteMove, .liveRestore, .standby, .interruptedRevert, .template, .importing:
+                .run
             case .shortOperation, .creation, .saving, .migration, .handover: .wait
             // The new location has only the space that the disk had when the copy began.
             case .diskMove, .conversion: .cancel
@@ -94,13 +95,13 @@ extension VMOperation {
             switch activity {
             case .siteMove, .liveRestore: .run
             case .shortOperation, .creation, .saving, .migration, .handover: .wait
-            case .standby, .template: .refuse
+            case .standby, .template, .importing: .refuse
             case .interruptedRevert: .finishFirst
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
             }
         case .drain:
             switch activity {
-            case .standby, .interruptedRevert, .template: .run
+            case .standby, .interruptedRevert, .template, .importing: .run
             case .shortOperation, .creation, .saving, .backup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove, .handover,
                 .liveRestore:
                 .wait
@@ -111,37 +112,37 @@ extension VMOperation {
             switch activity {
             case .interruptedRevert, .template: .run
             case .shortOperation, .creation, .saving: .wait
-            case .migration, .siteMove, .handover, .liveRestore, .standby: .refuse
+            case .migration, .siteMove, .handover, .liveRestore, .standby, .importing: .refuse
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
             }
         case .hostShutdown:
             switch activity {
-            case .creation, .liveRestore, .standby, .interruptedRevert, .template: .run
+            case .creation, .liveRestore, .standby, .interruptedRevert, .template, .importing: .run
             case .shortOperation, .saving, .migration, .handover: .wait
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .siteMove: .cancel
             }
         case .clusterShutdown:
             switch activity {
-            case .creation, .liveRestore, .standby, .interruptedRevert, .template: .run
+            case .creation, .liveRestore, .standby, .interruptedRevert, .template, .importing: .run
             case .saving, .handover: .wait
             case .shortOperation, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove: .cancel
             }
         case .failover:
             switch activity {
-            case .migration, .siteMove, .handover, .liveRestore, .standby, .interruptedRevert, .template: .run
+            case .migration, .siteMove, .handover, .liveRestore, .standby, .interruptedRevert, .template, .importing: .run
             case .creation: .wait
             case .shortOperation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
             }
         case .reconcile:
             switch activity {
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove, .handover, .liveRestore,
-                .standby, .interruptedRevert, .template:
+                .standby, .interruptedRevert, .template, .importing:
                 .run
             case .shortOperation, .creation, .saving: .wait
             }
         case .create, .step:
             switch activity {
-            case .migration, .siteMove, .handover, .liveRestore, .standby, .interruptedRevert, .template: .run
+            case .migration, .siteMove, .handover, .liveRestore, .standby, .interruptedRevert, .template, .importing: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             }
         }

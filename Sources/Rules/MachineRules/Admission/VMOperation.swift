@@ -90,6 +90,8 @@ public enum VMActivity: Hashable, Sendable, CaseIterable {
     case standby
     /// Only some disks have been reverted to a snapshot.
     case interruptedRevert
+    /// An import from another host fills the disks. The source VM may still be running.
+    case importing
     /// The VM is a template.
     case template
 

@@ -1,12 +1,13 @@
-import Foundation
-import VMImport
+public import Foundation
 
 /// The files of this host, for an import.
-struct LocalFiles: SourceFiles {
+public struct LocalFiles: SourceFiles {
     /// An export has a few dozen; somebody may have named the root of the file system.
     private static let maximumFiles = 1_000
 
-    func byteCount(of path: String) -> UInt64? {
+    public init() {}
+
+    public func byteCount(of path: String) -> UInt64? {
         // Not stat(2): which module it comes from depends on how the program is linked (Swift 6.3).
         let target = URL(fileURLWithPath: path).resolvingSymlinksInPath().path
         guard let facts = try? FileManager.default.attributesOfItem(atPath: target) else { return nil }
@@ -17,7 +18,7 @@ struct LocalFiles: SourceFiles {
         }
     }
 
-    func read(_ path: String, at offset: UInt64, count: Int) throws(ImportProblem) -> Data {
+    public func read(_ path: String, at offset: UInt64, count: Int) throws(ImportProblem) -> Data {
         // What a damaged image names may lie further away than any file reaches.
         guard offset < Int64.max else { return Data() }
         do {
@@ -25,17 +26,20 @@ struct LocalFiles: SourceFiles {
             defer { try? handle.close() }
             try handle.seek(toOffset: offset)
             return try handle.read(upToCount: count) ?? Data()
-        } catch { throw ImportProblem(path, "cannot be read: \(CreateMachine.reason(error))") }
+        } catch {
+            let isDenied = (error as? CocoaError)?.code == .fileReadNoPermission
+            throw ImportProblem(path, "cannot be read: \(isDenied ? "permission denied." : error.localizedDescription)")
+        }
     }
 
-    func identity(of path: String) -> String {
+    public func identity(of path: String) -> String {
         let target = URL(fileURLWithPath: path).resolvingSymlinksInPath().path
         let facts = try? FileManager.default.attributesOfItem(atPath: target)
         guard let facts, let volume = facts[.systemNumber], let number = facts[.systemFileNumber] else { return target }
         return "\(volume):\(number)"
     }
 
-    func files(below folder: String) -> [String]? {
+    public func files(below folder: String) -> [String]? {
         var isFolder: ObjCBool = false
         guard FileManager.default.fileExists(atPath: folder, isDirectory: &isFolder), isFolder.boolValue else { return nil }
         var found: [String] = []

@@ -1,0 +1,63 @@
+import ClusterAPI
+import ClusterModel
+import DurableFiles
+import Foundation
+import Logging
+import MachineRules
+
+/// What a node stores of an import. The names are part of the file format.
+struct ImportRecord: Codable, Hashable, Sendable {
+    /// Also the ID of the task, and of the change tracking on the source host.
+    var id = UUID()
+    var request: ImportRequest
+    var creation: CreateMachineRequest
+    /// The path of each disk on the source host.
+    var sourceDisks: [String: String] = [:]
+    var life: ImportLife
+    var user: String
+    var startedAt = Date()
+    var endedAt: Date?
+    var cutover: CutoverRequest?
+    var cutoverSeconds: Double?
+    /// Whether a canceled import ends even if the source host cannot be cleaned up.
+    var isForced = false
+    /// What the administrator must do after the import has ended.
+    var warnings: [String] = []
+
+    var name: VMName { creation.definition.name }
+
+    /// Whether the import can leave the list. A locked source needs the record for a rollback.
+    func isExpired(at now: Date) -> Bool {
+        guard let endedAt, !(life.phase == .completed && life.mayBeLocked) else { return false }
+        return now.timeIntervalSince(endedAt) > 7 * 86_400
+    }
+}
+
+/// One durable JSON file for each import of a node.
+struct ImportStore: Sendable {
+    let directory: String
+
+    init(stateDirectory: String) throws {
+        directory = stateDirectory + "/imports"
+        try FileManager.default.createDirectory(
+            atPath: directory, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+    }
+
+    /// Reads all records. A damaged file is logged and skipped.
+    func load(logger: Logger) throws -> [ImportRecord] {
+        var records: [ImportRecord] = []
+        for name in try FileManager.default.contentsOfDirectory(atPath: directory) where name.hasSuffix(".json") {
+            let file = URL(filePath: "\(directory)/\(name)")
+            do { records.append(try JSONDecoder().decode(ImportRecord.self, from: Data(contentsOf: file))) } catch {
+                logger.error("ignoring an import whose state file cannot be read", metadata: ["file": "\(file.path)", "error": "\(error)"])
+            }
+        }
+        return records.sorted { $0.startedAt < $1.startedAt }
+    }
+
+    func save(_ record: ImportRecord) throws { try DurableFile.replace(path(of: record.id), with: Array(JSONEncoder().encode(record))) }
+
+    func remove(_ id: UUID) throws { try FileManager.default.removeItem(atPath: path(of: id)) }
+
+    private func path(of id: UUID) -> String { "\(directory)/\(id.uuidString).json" }
+}

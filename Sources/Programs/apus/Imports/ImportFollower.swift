@@ -1,0 +1,46 @@
+import ClusterAPI
+import ClusterModel
+import NodeClient
+
+/// Waits for an import and shows its progress, also across a restart of the node service.
+struct ImportFollower {
+    let name: VMName
+    let client: NodeClient
+    /// How long the import may report an error without progress.
+    var errorTimeout = Duration.seconds(600)
+    private static let reconnectTimeout = Duration.seconds(120)
+
+    /// Returns when the import has ended or is ready for the cutover.
+    func wait() async throws -> ImportStatus {
+        let note = { @Sendable () async throws -> String? in ImportText.progress(try await client.call(Endpoints.importStatus, name)) }
+        return try await OrderProgress.showing(note, farewell: ImportText.background(name)) { try await poll() }
+    }
+
+    /// Like ``wait()``, but a failed or canceled import is an error.
+    func waitForSuccess() async throws -> ImportStatus {
+        let status = try await wait()
+        guard status.phase == .ready || status.phase == .completed else { throw CommandFailure(message: ImportText.summary(status)) }
+        return status
+    }
+
+    private func poll() async throws -> ImportStatus {
+        var (respondedAt, healthyAt) = (ContinuousClock.now, ContinuousClock.now)
+        var reported: String?
+        while true {
+            do {
+                let status = try await client.call(Endpoints.importStatus, name)
+                if status.phase == .ready || status.phase.isFinal { return status }
+                respondedAt = .now
+                if status.problem == nil { healthyAt = .now }
+                guard healthyAt.duration(to: .now) < errorTimeout else { throw CommandFailure(message: ImportText.summary(status)) }
+                if let problem = status.problem, problem != reported, status.phase != .canceling {
+                    Console.progress((Console.isWatched ? "\r\u{1B}[K" : "") + "Warning: \(ImportPlan.visible(problem))\n")
+                    reported = problem
+                }
+            } catch let error as APIError where error.code == .unreachable || error.code == .timeout {
+                guard respondedAt.duration(to: .now) < Self.reconnectTimeout else { throw error }
+            }
+            try await Task.sleep(for: .milliseconds(250))
+        }
+    }
+}
