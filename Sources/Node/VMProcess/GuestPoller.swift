@@ -117,8 +117,15 @@ package actor GuestPoller {
             isBalloonPolled = true
             return
         }
-        let statistics = try await monitor.execute(.balloonStatistics(of: Self.balloon)).stats
+        let memory = try await readMemoryUsage(definition)
         try Task.checkCancellation()
-        info.memory = GuestMemoryUsage(balloonStatistics: statistics, memoryMiB: definition.memoryMiB)
+        info.memory = memory
+    }
+
+    /// Reads the guest's last memory report from QEMU, which has it before the first poll.
+    package func readMemoryUsage(_ definition: VMDefinition) async throws -> GuestMemoryUsage? {
+        guard process.layout >= .paravirtual else { return nil }
+        let statistics = try await monitor.execute(.balloonStatistics(of: Self.balloon)).stats
+        return GuestMemoryUsage(balloonStatistics: statistics, memoryMiB: definition.memoryMiB)
     }
 }

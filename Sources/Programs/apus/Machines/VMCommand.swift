@@ -191,6 +191,13 @@ struct VMCommand: AsyncParsableCommand {
             return "sets " + (parts.isEmpty ? "the host name" : parts.joined(separator: ", "))
         }
 
+        private static func hotAddLimits(_ definition: VMDefinition) -> String? {
+            var limits: [String] = []
+            if let count = definition.maxVCPUs { limits.append(Units.count(count, "vCPU")) }
+            if let size = definition.maxMemoryMiB { limits.append(Units.mebibytes(size)) }
+            return limits.isEmpty ? nil : "up to " + limits.joined(separator: " and ")
+        }
+
         private static func firmware(_ firmware: Firmware) -> String {
             switch firmware {
             case .bios: "BIOS"

@@ -102,5 +102,5 @@ public struct UnusedResources: Hashable, Sendable, Codable, CustomStringConverti
     }
 
     /// What the administrator can do.
-    public static let remedy = "Bring the added hardware online in the guest, or restart the VM."
+    public static let remedy = "Bring the added hardware online in the guest, or restart the VM from Apus."
 }
