@@ -62,7 +62,8 @@ struct ModelCluster {
             try update(old.name) {
                 new.resolvePCILayout(current: $0.machine.definition, pending: $0.planned)
                 immediate.resolvePCILayout(current: $0.machine.definition, pending: $0.planned)
-                ($0.machine.definition, $0.planned) = (immediate, immediate == new ? nil : new)
+                new.hotAdded = nil
+                ($0.machine.definition, $0.planned) = (immediate, immediate.withHotAdded(nil) == new ? nil : new)
             }
         case .stopVM(let name, _): try update(name) { $0.state = .stopped }
         case .resumeVM(let name): try update(name) { $0.state = .running }

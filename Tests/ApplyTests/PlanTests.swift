@@ -22,6 +22,15 @@ struct PlanTests {
         "--- {kind: backup-plan, name: \(name), repository: 's3:https://s3.example.org/a', \(fields)}\n"
     }
 
+    @Test("A running VM grows within its maximums without a restart")
+    func hotAdd() throws {
+        let base = "{name: vm, state: running, disks: [{name: a, size: 8M}], maxMemory: 4G, maxVcpus: 4, "
+        var cluster = try ModelCluster(base + "memory: 1G}")
+        let documents = ["memory: 2G, vcpus: 2}", "memory: 2G, vcpus: 2}", "memory: 1G}"]
+        let stepCounts = try documents.map { try cluster.apply(base + $0, .init(restart: true)).count }
+        #expect(stepCounts == [1, 0, 2])
+    }
+
     @Test("Plans share the S3 settings of their repository, and a document without settings keeps them")
     func s3Settings() throws {
         var cluster = try ModelCluster(Self.s3Plan + Self.bucketPlan("other", "keep: 3d"))

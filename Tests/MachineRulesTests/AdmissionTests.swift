@@ -81,7 +81,7 @@ struct AdmissionTests {
         case .save: "Save, or discard a saved state"
         case .migrate: "Migrate"
         case .moveToSite: "Move to another site"
-        case .change: "Change the definition, or delete a disk"
+        case .change: "Change the definition, add vCPUs or memory, or delete a disk"
         case .snapshot: "Create, delete or revert a snapshot"
         case .clone: "Clone"
         case .backUp: "Back up"

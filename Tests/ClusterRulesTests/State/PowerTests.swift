@@ -48,6 +48,25 @@ struct PowerTests {
         }
     }
 
+    @Test("A revert restores the memory modules that a boot has merged") func revertsModules() throws {
+        var log = try Log()
+        try log.run(.raiseLevel(level: ClusterState.hardwareLevel))
+        try log.edit {
+            let size = $0.definition.memoryMiB + 256
+            $0.definition.maxMemoryMiB = size
+            $0.definition.hotAdd(memoryMiB: size, vcpus: 1)
+        }
+        let grown = try log.vm.machine.definition
+        var image = try log.image()
+        image.hotAdded = grown.hotAdded
+        try log.addSnapshot(image)
+        try log.edit { $0.definition.hotAdded = nil }
+        #expect(image.changedHardware(in: grown.withHotAdded(nil)) == ["memory"])
+        try log.power(.revert(snapshot: Self.snapshot))
+        let vm = try log.vm
+        #expect(vm.savedState == image && vm.machine.definition == grown)
+    }
+
     @Test("Each operation records an event with the user, and unused images are freed") func events() throws {
         var log = try Log()
         let first = log.state.history.count

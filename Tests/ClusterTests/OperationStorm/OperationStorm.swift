@@ -193,6 +193,8 @@ final class OperationStorm {
         let text = """
             name: \(name)
             memory: 32 MiB
+            maxMemory: 160 MiB
+            maxVcpus: 2
             firmware: { kernel: \(kernel) }
             disks:
               - { name: root, size: \(DiskModel.rootMiB) MiB, thin: \(isThin) }

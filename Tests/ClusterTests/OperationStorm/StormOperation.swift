@@ -60,6 +60,14 @@ struct StormOperation {
         whileRunning("reset") { try await $0.power("vm reset \($0.vm)", [.reboots], to: .running) },
         whileRunning("pause") { try await $0.power("vm pause \($0.vm)", [.stops], to: .paused) },
         whileRunning("save") { try await $0.power("vm save \($0.vm)", [.stops], to: .stopped) },
+        // The smaller sizes take effect at the next start, after which the VM can grow again.
+        whileRunning("hot-add") { call in
+            let (memory, vcpus) = (call.pick([32, 160]), call.pick([1, 2]))
+            try await call.apus("vm set \(call.vm) memory=\(memory)MiB vcpus=\(vcpus)") {
+                let definition = $0.planned ?? $0.machine.definition
+                return definition.memoryMiB == memory && definition.vcpus == vcpus
+            }
+        },
         whileRunning("migrate") { try await $0.apus("vm migrate \($0.vm) \($0.pick(["", "--quick"]))") },
         Self("move", when: \.vm.mayBeStopped) { call in
             let node = call.pick(call.storm.lab.nodes).name
