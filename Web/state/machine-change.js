@@ -1,6 +1,7 @@
 import { isOperatorName } from '../words/names.js'
 import { quoted } from '../words/shell.js'
 import { adapterForm, adapterOf, linkOf } from './adapters.js'
+import { hotAddHints, maximumsForm, maximumsOf } from './hot-add.js'
 import { limitSettings, limitsForm, withLimits } from './limits.js'
 import { hasOldKeys, isOn } from './machines.js'
 import { notesOf, tagProblem } from './tags.js'
@@ -26,6 +27,7 @@ export function formOf(machine) {
     // undefined where there is nothing to choose
     hasNewKeys: hasOldKeys(machine) ? false : undefined,
     limits: limitsForm(wantedOf(machine)),
+    ...maximumsForm(wantedOf(machine)),
     disks: disks.map(asForm),
     interfaces: interfaces.map(adapterForm),
     drives: cdroms.map(({ image = '' }) => /** @type {DriveForm} */ ({ image })),
@@ -78,10 +80,11 @@ export const isComplete = ({ name, memory, vcpus, disks, interfaces, tags }, kno
  * @param {VMDefinition} basis
  * @returns {VMDefinition}
  */
-export function changed({ name, memory, vcpus, vnc, restarts, disks, interfaces, drives, hasNewKeys, limits, ...notes }, basis) {
+export function changed({ name, memory, vcpus, maxMemory, maxVcpus, vnc, restarts, disks, interfaces, drives, hasNewKeys, limits, ...notes }, basis) {
   const boot = basis.boot?.filter(place => place === 'cdrom' ? drives.length : disks.some(disk => disk.name === place))
   return {
     ...basis, name, memoryMiB: Math.round(memory * 1024), vcpus, vnc, onCrash: restarts ? 'restart' : 'stop',
+    ...maximumsOf({ maxMemory, maxVcpus }, basis),
     disks: disks.map(({ name, size, isThin }) => withLimits(
       { ...basis.disks.find(disk => disk.name === name), name, byteCount: Math.round(size * 1024) * 2 ** 20, ...isThin && { isThin } }, limits)),
     interfaces: interfaces.map(form => withLimits(adapterOf(form, basis.interfaces.find(({ name }) => name === form.name)), limits)),
@@ -108,6 +111,8 @@ export function settingsOf(form, basis) {
   return [
     ...setting('memory', size(basis.memoryMiB), size(next.memoryMiB)),
     ...setting('vcpus', String(basis.vcpus), String(next.vcpus)),
+    ...setting('maxMemory', basis.maxMemoryMiB ? size(basis.maxMemoryMiB) : undefined, next.maxMemoryMiB ? size(next.maxMemoryMiB) : undefined),
+    ...setting('maxVcpus', basis.maxVCPUs?.toString(), next.maxVCPUs?.toString()),
     ...settings('disk', basis.disks, next.disks, disk => size(disk.byteCount / 2 ** 20) + (disk.isThin ? ',thin' : '')),
     ...settings('network', basis.interfaces, next.interfaces, linkOf),
     ...next.interfaces.flatMap(adapter => {
@@ -136,7 +141,7 @@ const atNextStart = 'Applies at the next start.'
  * When each part of a change takes hold. There is nothing to say of a machine that does not run.
  * @param {VMStatus} machine
  * @param {MachineForm} form
- * @returns {{ hardware?: string, disks?: string, interfaces?: string, drives?: string, restarts?: string }}
+ * @returns {{ hardware?: string, memory?: string, vcpus?: string, disks?: string, interfaces?: string, drives?: string, restarts?: string }}
  */
 export function timesOf(machine, { drives }) {
   if (!isOn(machine)) return {}
@@ -145,6 +150,7 @@ export function timesOf(machine, { drives }) {
   const places = (/** @type {number} */ count) =>
     machineType.startsWith('pc-q35') && pciLayout !== 'bridge' ? `Applies immediately for up to ${count} devices, otherwise at the next start.` : atOnce
   return {
+    ...hotAddHints(machine.machine.definition),
     hardware: atNextStart, disks: places(8), interfaces: places(4), restarts: atOnce,
     // QEMU changes what is in a drive, but not how many there are.
     drives: drives.length && drives.length === cdroms.length ? atOnce : atNextStart,

@@ -1,11 +1,12 @@
 import { bytes, byName } from '../words/numbers.js'
 import { adapterOf, linkOf, newAdapter, newMAC } from './adapters.js'
+import { maximumsOf } from './hot-add.js'
 import { notesOf } from './tags.js'
 
 /** What is asked for when a machine is made; the rest of its definition follows. */
 export const firstWish = {
   name: '', memory: 2, vcpus: 2, cpuModel: 'best', machineType: '', firmware: 'bios', vnc: true, isWindows: false, restarts: true, volume: '',
-  image: '', cdrom: '', description: '', tags: '',
+  image: '', cdrom: '', description: '', tags: '', maxMemory: '', maxVcpus: '',
   disks: [{ name: 'system', size: 20, isThin: true }], interfaces: [newAdapter('lan', '')],
 }
 /**
@@ -61,7 +62,7 @@ const roomOn = ({ disk }) => (disk.freeByteCount ?? 0) + (disk.deletedByteCount 
 /** @param {MachineWish} wish @param {ReturnType<typeof hardwareOf>} hardware @returns {VMDefinition} */
 export const definitionOf = (wish, { bridges, machineTypes }) => ({
   id: newID(),
-  name: wish.name, memoryMiB: Math.round(wish.memory * 1024), vcpus: wish.vcpus, cpuModel: wish.cpuModel,
+  name: wish.name, memoryMiB: Math.round(wish.memory * 1024), vcpus: wish.vcpus, ...maximumsOf(wish), cpuModel: wish.cpuModel,
   machineType: wish.machineType || machineTypes[0], vnc: wish.vnc, onCrash: wish.restarts ? 'restart' : 'stop',
   firmware: wish.firmware === 'uefi' ? { uefi: {} } : { bios: {} },
   disks: wish.disks.map(disk => ({ name: disk.name, byteCount: Math.round(disk.size * 1024) * 2 ** 20, isThin: disk.isThin || undefined })),

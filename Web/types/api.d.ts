@@ -263,6 +263,7 @@ interface GuestInfo {
   operatingSystem?: string
   reportedAt?: string  // When the guest agent last responded. Absent without an agent.
   startedAt?: string  // When the VM was last started or reset. A migration does not change it.
+  unusedResources?: { memoryMiB: number, vcpus: number }  // Hot-added vCPUs and memory that the guest ignores. Absent if none are known.
 }
 
 interface HostEvidence {
@@ -810,9 +811,12 @@ interface VMDefinition {
   firmware: { bios: {} } | { uefi: {} } | { kernel: { commandLine: string, initrd?: string, path: string } }
   freezesForBackup?: boolean  // Whether the guest agent freezes the guest file systems for a backup. Absent means true.
   guest?: 'windows'  // Guest operating system, if it needs specific virtual devices.
+  hotAdded?: { guestBaselineMiB?: number, modulesMiB: number[], vcpus: number }  // The part of memoryMiB and vcpus that was added since the VM booted. Ignored in requests.
   id: string  // SMBIOS system UUID of the VM.
   interfaces: VMInterface[]
   machineType: string  // Versioned QEMU machine type, for example pc-q35-7.2.
+  maxMemoryMiB?: number  // Size up to which memory can be added while the VM runs. Absent disables memory hot-add.
+  maxVCPUs?: number  // Number up to which vCPUs can be added while the VM runs. Absent disables vCPU hot-add.
   memoryMiB: number
   name: string
   onCrash: 'restart' | 'stop'

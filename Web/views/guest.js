@@ -2,6 +2,7 @@ import { Bar } from '../parts/bar.js'
 import { h, together } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
 import { useNow } from '../parts/now.js'
+import { resourcesLabel } from '../words/machine-fields.js'
 import { bytes, outOf } from '../words/numbers.js'
 import { duration, moment } from '../words/times.js'
 
@@ -15,6 +16,8 @@ export function Guest({ guest }) {
   return together(
     h('section',
       h('h2.subhead', 'Guest', guest?.reportedAt && h('span.quiet', `Reported at ${moment(guest.reportedAt)}`)),
+      guest?.unusedResources && h('p.note',
+        `The guest does not use the added ${resourcesLabel(guest.unusedResources)}. Bring the added hardware online in the guest, or restart the VM.`),
       guest && h('dl.facts',
         fact('Operating system', guest.operatingSystem),
         fact('Kernel', guest.kernel),

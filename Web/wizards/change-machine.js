@@ -4,6 +4,7 @@ import { WarningList } from '../parts/lists.js'
 import { newAdapter } from '../state/adapters.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
+import { hasValidMaximums } from '../state/hot-add.js'
 import { changed, formOf, isComplete, knownDisks, settingsOf, timesOf, wantedOf } from '../state/machine-change.js'
 import { hardwareOf } from '../state/machine-wish.js'
 import { isOn } from '../state/machines.js'
@@ -17,6 +18,7 @@ import { differences } from '../words/machine-fields.js'
 import { nextName } from '../words/names.js'
 import { ChangedDisks } from './changed-disks.js'
 import { Drives } from './drives.js'
+import { Maximums } from './hot-add.js'
 import { adapterCells } from './machine-devices.js'
 import { nameProblem } from './machine-hardware.js'
 import { Notes } from './notes.js'
@@ -67,7 +69,7 @@ function ChangeWizard({ machine, reload }) {
     go(pageOf('machines', form.name))
   }
   return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{
-    title: 'Hardware and devices', word: 'Save', next: save, isReady: Boolean(command) && isFree && isComplete(form, known),
+    title: 'Hardware and devices', word: 'Save', next: save, isReady: Boolean(command) && isFree && isComplete(form, known) && hasValidMaximums(form),
     show: () => together(
       h(Fields, { machine, known, form, set: part => setForm({ ...form, ...part }) }),
       h(Problem, { text: problem, reload }),
@@ -112,13 +114,14 @@ function Fields({ machine, known, form, set }) {
         attributes: { disabled: isOn(machine), 'aria-invalid': problem !== undefined },
       }),
       h(TextField, {
-        label: 'Memory (GiB)', hint: times.hardware, value: form.memory, set: memory => set({ memory: Number(memory) }),
+        label: 'Memory (GiB)', hint: times.memory ?? times.hardware, value: form.memory, set: memory => set({ memory: Number(memory) }),
         unit: 'GiB', attributes: { autoFocus: true },
       }),
       h(TextField, {
-        label: 'vCPUs', hint: times.hardware, value: form.vcpus, set: vcpus => set({ vcpus: Number(vcpus) }),
+        label: 'vCPUs', hint: times.vcpus ?? times.hardware, value: form.vcpus, set: vcpus => set({ vcpus: Number(vcpus) }),
         attributes: { type: 'number', min: 1, max: 240 },
-      })),
+      }),
+      h(Maximums, { form, set, time: times.hardware })),
     h(Part, { title: 'Disks', time: times.disks }),
     h(ChangedDisks, { disks: form.disks, known, set: disks => set({ disks }), inUse }),
     h(Part, { title: 'CD-ROM drives', time: times.drives }),

@@ -2,6 +2,7 @@ import { h, together, useState } from '../parts/element.js'
 import { CheckField } from '../parts/fields.js'
 import { placeOf } from '../state/adapters.js'
 import { go, pageOf } from '../state/address.js'
+import { hasValidMaximums } from '../state/hot-add.js'
 import { route } from '../state/calls.js'
 import { volumesOf } from '../state/disks.js'
 import { definitionOf, diskNameProblem, firstWish, hardwareOf, roomProblem } from '../state/machine-wish.js'
@@ -42,7 +43,8 @@ export function CreateMachine() {
   return h(Wizard, {
     title: 'Create VM', note: wish.name, cancel: pageOf('machines'), steps: [
       {
-        title: 'Name and hardware', isReady: Boolean(wish.name) && !nameProblem(wish.name, cluster) && !tagProblem(wish.tags) && wish.memory > 0 && wish.vcpus > 0,
+        title: 'Name and hardware', isReady: Boolean(wish.name) && !nameProblem(wish.name, cluster) && !tagProblem(wish.tags) && wish.memory > 0 && wish.vcpus > 0
+          && hasValidMaximums(wish),
         show: () => together(
           h(Hardware, { wish, set, machineTypes: hardware.machineTypes }), h('h3', 'Description and tags'), h(Notes, { notes: wish, set })),
       },

@@ -2,6 +2,7 @@ import { h, together } from '../parts/element.js'
 import { CheckField, ChoiceField, TextField } from '../parts/fields.js'
 import { useCluster } from '../state/store.js'
 import { isOperatorName } from '../words/names.js'
+import { Maximums } from './hot-add.js'
 
 /** @typedef {import('../state/machine-wish.js').MachineWish} MachineWish */
 
@@ -31,6 +32,7 @@ export function Hardware({ wish, set, machineTypes }) {
       h(TextField, {
         label: 'vCPUs', value: wish.vcpus, set: vcpus => set({ vcpus: Number(vcpus) }), attributes: { type: 'number', min: 1, max: 240 },
       }),
+      h(Maximums, { form: wish, set }),
       h(ChoiceField, {
         label: 'Firmware', value: wish.firmware, set: firmware => set({ firmware }), options: [['bios', 'BIOS'], ['uefi', 'UEFI']],
       }),

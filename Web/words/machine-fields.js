@@ -1,5 +1,5 @@
 import { placeOf } from '../state/adapters.js'
-import { grouped, listed } from './numbers.js'
+import { counted, grouped, listed } from './numbers.js'
 
 const firmwares = { bios: 'BIOS', uefi: 'UEFI', kernel: 'direct kernel boot' }
 
@@ -14,6 +14,10 @@ export const afterCrash = ({ onCrash }) => onCrash === 'restart' ? 'Restart' : '
  * @param {number} mebibytes
  */
 export const exactSize = mebibytes => mebibytes % 1024 ? `${grouped(mebibytes)} MiB` : `${grouped(mebibytes / 1024)} GiB`
+
+/** For example "2 vCPUs and 1 GiB of memory"; empty for neither. @param {{ vcpus?: number, memoryMiB?: number }} resources */
+export const resourcesLabel = ({ vcpus, memoryMiB }) =>
+  [vcpus && counted(vcpus, 'vCPU'), memoryMiB && `${exactSize(memoryMiB)} of memory`].filter(Boolean).join(' and ')
 
 /** @typedef {{ what: string, is: string, becomes: string }} Difference */
 
@@ -33,6 +37,8 @@ export function differences(now, later) {
 const fieldsOf = definition => new Map([
   ['Memory', exactSize(definition.memoryMiB)],
   ['vCPUs', String(definition.vcpus)],
+  ['Maximum memory', definition.maxMemoryMiB ? exactSize(definition.maxMemoryMiB) : 'None'],
+  ['Maximum vCPUs', String(definition.maxVCPUs ?? 'None')],
   ['CPU model', definition.cpuModel],
   ['Machine type', definition.machineType],
   ['PCI layout', definition.pciLayout === 'bridge' ? 'Bridge' : definition.machineType.startsWith('pc-q35') ? 'Root ports' : 'Single bus'],

@@ -1,0 +1,39 @@
+/** @typedef {{ memory: number, vcpus: number, maxMemory?: string, maxVcpus?: string }} SizeForm memory in GiB; an empty maximum disables hot-add */
+
+/** The form fields for the maximums of a VM. @param {VMDefinition} definition */
+export const maximumsForm = ({ maxMemoryMiB, maxVCPUs }) =>
+  ({ maxMemory: maxMemoryMiB ? String(maxMemoryMiB / 1024) : '', maxVcpus: String(maxVCPUs ?? '') })
+
+/**
+ * The fields of a definition for the maximums in a form. They override those of `basis`.
+ * @param {Partial<SizeForm>} form
+ * @param {VMDefinition} [basis]
+ */
+export const maximumsOf = ({ maxMemory, maxVcpus }, basis) => ({
+  ...maxMemory || basis?.maxMemoryMiB ? { maxMemoryMiB: maxMemory ? Math.round(Number(maxMemory) * 1024) : undefined } : {},
+  ...maxVcpus || basis?.maxVCPUs ? { maxVCPUs: maxVcpus ? Number(maxVcpus) : undefined } : {},
+})
+
+/** Why each maximum is invalid. @param {SizeForm} form */
+export const maximumProblems = ({ memory, vcpus, maxMemory, maxVcpus }) => ({
+  memory: maxMemory && !(Number(maxMemory) >= memory && Number(maxMemory) <= 4096) ? `Enter ${memory} to 4096 GiB, or clear the field.` : undefined,
+  vcpus: maxVcpus && !(Number(maxVcpus) >= vcpus && Number(maxVcpus) <= 240) ? `Enter ${vcpus} to 240, or clear the field.` : undefined,
+})
+
+/** @param {SizeForm} form */
+export const hasValidMaximums = form => !Object.values(maximumProblems(form)).some(Boolean)
+
+/**
+ * Describes which increases a running VM accepts. A hint is absent if it accepts none.
+ * @param {VMDefinition} definition
+ */
+export function hotAddHints({ memoryMiB, vcpus, maxMemoryMiB = 0, maxVCPUs = 0, hotAdded }) {
+  const modules = hotAdded?.modulesMiB ?? []
+  const step = modules.reduce((rest, size) => rest - size, memoryMiB) < 62 * 1024 ? '128 MiB' : '2 GiB'
+  const others = 'Other changes apply at the next start.'
+  return {
+    memory: maxMemoryMiB > memoryMiB && modules.length < 16
+      ? `An increase in steps of ${step} up to ${maxMemoryMiB / 1024} GiB applies immediately. ${others}` : undefined,
+    vcpus: maxVCPUs > vcpus ? `An increase up to ${maxVCPUs} applies immediately. ${others}` : undefined,
+  }
+}
