@@ -139,6 +139,9 @@ public struct NodeService: Service {
     /// Authenticates users of the web console; nil with a fixed list of nodes, which has no users.
     public var signInAuthority: (any SignInAuthority)? { cluster?.users }
 
+    /// Adds a record to the audit log of this node.
+    public func audit(_ record: AuditRecord) { monitoring.audit(record) }
+
     /// Runs until it is canceled. VMs keep running afterward.
     public func run() async throws {
         try FileManager.default.createDirectory(atPath: environment.configuration.directories.runtime, withIntermediateDirectories: true)
