@@ -68,11 +68,51 @@ extension ConsoleTests {
                 try await stage.open("machines/web1")
                 try await browser.click(.link, "Restore files")
                 try await browser.write("/syslinux.cfg", into: "Paths in the guest")
-                try await browser.write(folder + "/files", into: "Target directory")
                 try await browser.write("/dev/sda1", into: "File system")
+                try await browser.click(.button, "Restore files")
+                try await browser.see("Download syslinux.cfg", within: .seconds(300))
+                let content: String = try await browser.value("fetch(document.querySelector('a[download]').href).then(r => r.text())")
+                #expect(content.hasPrefix("DEFAULT guest"))
+                let client = try stage.client("n1")
+                #expect(try await client.tasks().first { $0.title == "Restoring files of web1" }?.requestedBy == "anna")
+                let events = try await client.call(Endpoints.events, 0)
+                #expect(events.contains { $0.sentence.contains("was started by anna") })
+
+                try await browser.click(.checkbox, "Save to a directory on the node")
+                try await browser.write(folder + "/files", into: "Target directory")
                 try await browser.click(.button, "Restore files")
                 try await browser.see("The files from the backup", within: .seconds(300))
                 #expect(try String(contentsOfFile: folder + "/files/syslinux.cfg", encoding: .utf8).hasPrefix("DEFAULT guest"))
+            }
+        }
+
+        @Test("a VM is backed up with its plan and restored in place, and the audit log names the user", .timeLimit(.minutes(8)))
+        func inPlace() async throws {
+            try await withPlan { stage, browser in
+                let client = try stage.client("n1")
+                func awaitTask(_ title: String) async throws {
+                    let isDone = try await eventually(within: 120) {
+                        try await client.tasks().first { $0.title == title }?.outcome == .done
+                    }
+                    try #require(isDone, "\(title)")
+                }
+                try await stage.open("machines/web1")
+                try await browser.click(.button, "Back up…")
+                try await browser.see("nightly (\(repository))")
+                try await browser.click(.button, "Back up")
+                try await awaitTask("Backing up web1")
+                try await stage.open("machines/web1/restore")
+                try await browser.click(.checkbox, "Restore in place")
+                try await browser.write("web1", into: "Type")
+                try await browser.picture("restore in place")
+                try await browser.click(.button, "Restore VM")
+                try await awaitTask("Restoring web1 in place")
+                let replaced = try #require(await client.call(Endpoints.deletedMachines).first)
+                #expect(replaced.deletedBy == "anna")
+                try await client.call(Endpoints.discardMachine, replaced.definition.id)
+                try await client.call(Endpoints.startMachine, VMName(unchecked: "web1"))
+                try await stage.open("audit")
+                try await browser.see(row: "Restoring web1 in place", "anna")
             }
         }
 

@@ -62,6 +62,60 @@ struct KeptProtectionTests {
         return tests.endedBackups
     }
 
+    private func inPlaceRestore(from staging: VMDefinition) -> ClusterCommand {
+        var restored = staging
+        (restored.name, restored.id) = (web, id)
+        return .changeBackups(change: .restoreInPlace(definition: restored, staging: staging.id, note: "Restored."))
+    }
+
+    @Test("In-place restores keep the protection, and all replaced disks can be undeleted")
+    mutating func inPlace() throws {
+        state.level = ClusterState.hardwareLevel
+        let protection = ProtectionSettings(of: id, in: state)
+        for number in 10..<60 {
+            let staging = try add(other, number: number)
+            let (old, source) = (try #require(state.machines[web]), try #require(state.machines[other]))
+            let undeleted = VMName(unchecked: "old\(number)")
+            try run(inPlaceRestore(from: staging), .restoreMachine(id: staging.id, name: undeleted, owner: old.owner))
+            var expected = old
+            expected.machine.extents = source.machine.extents
+            expected.generationID = state.machines[web]?.generationID
+            #expect(state.machines[web] == expected)
+            #expect(expected.generationID != old.generationID)
+            #expect(state.machines[undeleted]?.machine.extents == old.machine.extents)
+        }
+        #expect(ProtectionSettings(of: id, in: state) == protection)
+        #expect(state.overlapProblems.isEmpty)
+    }
+
+    @Test("A rejected in-place restore changes nothing", arguments: ["running", "moved", "incomplete", "replica", "repeated", "level"])
+    mutating func inPlaceRejection(cause: String) throws {
+        state.level = ClusterState.hardwareLevel
+        let staging = try add(other, number: 9)
+        let command = inPlaceRestore(from: staging)
+        switch cause {
+        case "running": state.machines[web]?.desired = .running
+        case "moved": state.machines[web]?.owner = StateFixture.id(2)
+        case "incomplete": state.machines[other]?.machine.isIncomplete = true
+        case "replica": state.machines[web]?.replication?.role = .replica
+        case "repeated": try run(command)
+        default: state.level = ClusterState.backendLevel
+        }
+        var changed = state
+        #expect(throws: CommandRejection.self) { try apply(command, at: StateFixture.place(), to: &changed) }
+        #expect(changed == state)
+    }
+
+    @Test("The event of a manual backup run names its user")
+    mutating func manualRun() throws {
+        state.level = ClusterState.hardwareLevel
+        var place = StateFixture.place()
+        place.requestedBy = "anna"
+        try apply(.changeBackups(change: .beginRun(plan: nightly, due: place.time)), at: place, to: &state)
+        try run(.changeBackups(change: .endRun(plan: nightly, problem: nil)))
+        #expect(state.history.last?.user == "anna")
+    }
+
     @Test("A VM that replaces its original gets all settings back", arguments: ["web", "other"], [false, true])
     mutating func replacement(name: String, isPurged: Bool) throws {
         let (former, number) = (try #require(ProtectionSettings(of: id, in: state)), isPurged ? 7 : 9)
