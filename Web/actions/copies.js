@@ -1,5 +1,5 @@
 import { ask } from '../parts/question.js'
-import { pageOf } from '../state/address.js'
+import { go, pageOf } from '../state/address.js'
 import { call, reasonOf, route } from '../state/calls.js'
 import { isOn, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
@@ -18,7 +18,8 @@ export function copyActions(machine, session) {
   const isThick = disks.every(disk => disk.isThin) ? undefined : 'All disks must be thin-provisioned.'
   return [
     { label: 'Take snapshot…', run: () => takeSnapshot(machine), reason: machineRefusal(session, 'operator') ?? hasNone ?? isThick },
-    { label: 'Back up…', run: () => backUp(name), reason: refusal(session, 'administrator') ?? hasNone },
+    { label: 'Back up…', run: () => backUp(name, session), reason: refusal(session, 'operator') ?? hasNone },
+    { label: 'Export to files…', run: () => exportToFiles(name), reason: refusal(session, 'administrator') ?? hasNone },
     { label: 'Move disks…', to: pageOf('machines', name, 'move-disks'), reason: refusal(session, 'operator') ?? hasNone },
     { label: 'Convert disks…', to: pageOf('machines', name, 'convert-disks'), reason: refusal(session, 'operator') ?? hasNone },
   ]
@@ -93,13 +94,31 @@ export function deleteDisk(machine, disk) {
   })
 }
 
-/** @param {string} machine */
-function backUp(machine) {
-  // Each has a folder of its own: 2026-12-24T153011.
-  const now = new Date().toISOString().slice(0, 19).replaceAll(':', '')
+/** @param {string} name @param {Session | null | undefined} session */
+async function backUp(name, session) {
+  const { plans, problem } = await call('GET', route('cluster', 'backups')).then(
+    (/** @type {BackupPlanStatus[]} */ all) => ({ plans: all.filter(({ machines }) => machines.some(vm => vm.name === name)), problem: '' }),
+    error => ({ plans: [], problem: reasonOf(error) }))
+  if (plans.length === 0) {
+    const who = refusal(session, 'administrator') ? 'Ask an administrator to add' : 'Add'
+    const yes = await ask({
+      title: `Cannot back up ${name}`, yes: 'Open backup plans', text: problem || `No backup plan includes ${name}. ${who} the VM to a plan.`,
+    })
+    return yes === undefined ? undefined : go(pageOf('backups'))
+  }
   ask({
-    title: `Back up ${machine}?`, yes: 'Back up', field: { label: 'Target directory (absolute path)', first: `/var/backups/${machine}/${now}` },
-    text: 'The VM definition and disks are saved as files on the owner node. The VM can keep running.',
+    title: `Back up ${name}?`, yes: 'Back up',
+    text: `The backup uses the ${plans.length === 1 ? 'plan' : 'plans'} ${listed(plans.map(({ plan }) => `${plan.name} (${plan.repository})`))}. `
+      + 'The VM can keep running.',
+    submit: (_, callbacks) => order(`Backing up ${name}`, 'POST', route('machines', name, 'backups'), {}, callbacks),
+  })
+}
+
+/** @param {string} machine */
+function exportToFiles(machine) {
+  ask({
+    title: `Export ${machine} to files?`, yes: 'Export', field: { label: 'Target directory (absolute path)' },
+    text: 'The owner node writes the VM definition and a raw image of each disk. Use a mounted share, because the images can fill the system disk.',
     submit: ({ text: folder }, callbacks) =>
       order(`Backing up ${machine} to ${folder}`, 'POST', route('machines', machine, 'backup'), { folder }, callbacks),
   })

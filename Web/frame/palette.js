@@ -86,6 +86,7 @@ const pages = [
   { label: 'Replication', icon: 'cluster', to: pageOf('replication') },
   { label: 'Maintenance', icon: 'maintenance', to: pageOf('maintenance') },
   { label: 'Notifications', icon: 'receiver', to: pageOf('receivers'), role: 'administrator' },
+  { label: 'Audit log', icon: 'tasks', to: pageOf('audit'), role: 'administrator' },
   { label: 'Users', icon: 'user', to: pageOf('users'), role: 'administrator' },
 ]
 

@@ -684,10 +684,17 @@ interface RepositoryStatus {
   warnings: string[]
 }
 
-interface RestoredFiles {
-  backup: KeptBackup
-  folder: string
-  node: string
+interface PreparedDownload {
+  byteCount: number
+  expiresAt: string
+  fileName: string
+  id: string
+  machine: string
+}
+
+interface AuditReport {
+  records: { action: string, address?: string, node?: string, request: string, result: string, time: string, user: string }[]
+  warnings: string[]
 }
 
 interface SetBackupPlanRequest {

@@ -54,7 +54,7 @@ export function Machine({ name }) {
       h('section',
         h('h2.subhead', 'Usage'),
         load ? h(Loads, { load }) : h('p.quiet', isOn(machine) ? 'No data yet.' : inactiveReason(machine)))),
-    h('section', h(History, { subject: definition.id })),
+    h('section', h(History, { subject: definition.id, tops: { memory: definition.memoryMiB * 2 ** 20 } })),
     machine.planned && h(NextStart, { now: definition, later: machine.planned }),
     h('div.columns',
       isOn(machine) && h(Guest, { guest: machine.guest }),

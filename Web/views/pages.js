@@ -37,6 +37,7 @@ import { UpdateHosts } from '../wizards/update-hosts.js'
 import { AddUser, ChangeUser } from '../wizards/user.js'
 import { MakeToken } from '../wizards/user-token.js'
 import { Validate } from '../wizards/validate.js'
+import { AuditLog } from './audit-log.js'
 import { Backups } from './backups.js'
 import { Balance } from './balance.js'
 import { DeletedMachines } from './deleted-machines.js'
@@ -84,6 +85,7 @@ const guarded = {
   'update-hosts': ['administrator', 'update hosts'],
   restore: ['administrator', 'restore a cluster configuration'],
   quorum: ['administrator', 'configure quorum'],
+  audit: ['administrator', 'view the audit log'],
   users: ['administrator', 'view users'],
   'users/change': ['administrator', 'edit users'],
   'users/token': ['administrator', 'create API tokens'],
@@ -147,6 +149,7 @@ export function pageAt([place = '', name, part], query) {
     if (part === 'change') return h(ChangeUser, { key, name })
     return part === 'token' ? h(MakeToken, { key, name }) : h(Users)
   }
+  if (place === 'audit') return h(AuditLog)
   if (place === 'tasks') return h(TaskHistory)
   if (place === 'add-user') return h(AddUser)
   if (place === 'password') return h(OwnPassword)

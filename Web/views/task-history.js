@@ -4,7 +4,8 @@ import { Heading } from '../parts/heading.js'
 import { taskHeads, TaskRow, userOf } from '../parts/task-row.js'
 import { pageOf, useFilter } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
-import { useCluster } from '../state/store.js'
+import { refusal } from '../state/session.js'
+import { useCluster, useStore } from '../state/store.js'
 import { finishedTasksKey, tasksOf } from '../state/tasks.js'
 
 const pageSize = 100
@@ -13,6 +14,7 @@ const results = { '': 'All', running: 'In progress', failed: 'Failed' }
 /** The running and stored tasks of all nodes. */
 export function TaskHistory() {
   const cluster = useCluster()
+  const reason = useStore(state => refusal(state.session, 'administrator'))
   const [result, setResult] = useFilter('result')
   const [text, setText] = useState('')
   const [limit, setLimit] = useState(pageSize)
@@ -22,7 +24,8 @@ export function TaskHistory() {
     (!result || (task.outcome ?? 'running') === result)
     && [task.title, userOf(task), task.node, task.problem].join(' ').toLowerCase().includes(text.trim().toLowerCase()))
   return h(Page, {
-    title: 'Tasks', shell: `apus tasks${result === 'failed' ? ' --failed' : ''}`, actions: [[{ label: 'Open event log', to: pageOf('events') }]],
+    title: 'Tasks', shell: `apus tasks${result === 'failed' ? ' --failed' : ''}`,
+    actions: [[{ label: 'Open event log', to: pageOf('events') }, { label: 'Open audit log', to: pageOf('audit'), reason }]],
   },
     h(Heading, { title: 'Tasks', note: 'Each node keeps its last 500 tasks. The tasks of an unreachable node can be missing.' }),
     h('div.toolbar',

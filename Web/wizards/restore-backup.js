@@ -3,13 +3,16 @@ import { CheckField, TextField } from '../parts/fields.js'
 import { WarningList } from '../parts/lists.js'
 import { go, pageOf } from '../state/address.js'
 import { guestPaths, isOfOtherMachine } from '../state/backups.js'
-import { call, route, useAnswer } from '../state/calls.js'
+import { route, useAnswer } from '../state/calls.js'
 import { freeName } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { useRestoreWarnings } from '../state/protection-impact.js'
 import { useCluster, useStore } from '../state/store.js'
+import { finishedTasksKey } from '../state/tasks.js'
 import { restorePage } from '../views/machine-backups.js'
 import { backupTime, shortID } from '../words/backups.js'
+import { bytes } from '../words/numbers.js'
+import { clock } from '../words/times.js'
 import { nameProblem } from './machine-hardware.js'
 import { VolumeField } from './volume-field.js'
 import { Close, Problem, Wizard } from './wizard.js'
@@ -27,7 +30,7 @@ const useSelectedBackup = ({ name, id }) => useAnswer(route('cluster', 'backups'
 const returnPage = (name, cluster) => cluster.machines.has(name) ? pageOf('machines', name) : pageOf('backups')
 
 /**
- * Restores a backup as a new VM.
+ * Restores a backup as a new VM, or in place of the existing one.
  * @param {Props} props
  */
 export function RestoreVM({ name, id }) {
@@ -37,39 +40,49 @@ export function RestoreVM({ name, id }) {
   const [volume, setVolume] = useState('')
   const [start, setStart] = useState(false)
   const [error, setError] = useState('')
+  const [isInPlace, setInPlace] = useState(false)
+  const [confirmation, setConfirmation] = useState('')
   const newName = typedName ?? (cluster.machines.has(name) ? freeName(`${name}-restored`, cluster) : name)
   const invalidName = nameProblem(newName, cluster)
-  const warnings = useRestoreWarnings(backup, invalidName ? '' : newName)
+  const warnings = useRestoreWarnings(backup, invalidName || isInPlace ? '' : newName)
   const restore = backup && (() => {
     setError('')
-    return order(`Restoring ${name} from a backup`, 'POST', route('cluster', 'backups', 'restore'),
-      { machine: name, id: backup.id, name: newName, volume: volume || undefined, start },
-      { refused: setError, accepted: () => go(pageOf('machines')), again: restorePage(name, 'restore', backup) })
+    const request = { id: backup.id, volume: volume || undefined, start }
+    const callbacks = { refused: setError, accepted: () => go(pageOf('machines')), again: restorePage(name, 'restore', backup) }
+    return isInPlace ? order(`Restoring ${name} in place`, 'POST', route('machines', name, 'backups', 'restore'), request, callbacks)
+      : order(`Restoring ${name} from a backup`, 'POST', route('cluster', 'backups', 'restore'), { ...request, machine: name, name: newName }, callbacks)
   })
   return h(Wizard, { title: name, cancel: returnPage(name, cluster), steps: [{
-    title: 'Restore as a new VM', word: 'Restore VM', next: restore, isReady: warnings !== undefined,
+    title: isInPlace ? 'Restore in place' : 'Restore as a new VM', word: 'Restore VM', next: restore,
+    isReady: isInPlace ? confirmation === name : warnings !== undefined,
     show: () => together(
       h(SelectedBackup, { name, backup, problem }),
       backup && together(
+        (isInPlace || cluster.machines.has(name)) && h(CheckField, {
+          label: 'Restore in place', isOn: isInPlace, set: setInPlace, hint: `${name} keeps its name, UUID, tags and protection.`,
+        }),
         h('div.fields',
-          h(TextField, {
+          isInPlace ? h(TextField, { label: `Type "${name}" to confirm`, value: confirmation, set: setConfirmation }) : h(TextField, {
             label: 'Name of the new VM', hint: invalidName, value: newName, set: setTypedName,
             attributes: { autoFocus: true, 'aria-invalid': invalidName !== undefined },
           }),
-          h(VolumeField, { value: volume, set: setVolume })),
+          h(VolumeField, { value: volume, set: setVolume, automatic: isInPlace ? 'current volume' : undefined })),
         h('div.after', h(CheckField, {
           label: 'Start the VM immediately', isOn: start, set: setStart,
           hint: start ? 'The VM gets thin disks, which are restored while it runs.' : 'Otherwise the disks are copied first and the VM stays stopped.',
         })),
-        start && cluster.machines.has(name)
+        start && !isInPlace && cluster.machines.has(name)
           && h('p.after', `The restored guest can have the same host name and static IP addresses as ${name}.`),
-        warnings ? h(WarningList, { warnings }) : newName && !invalidName && h('p.quiet.after', 'Checking the protection of the restored VM…')),
+        isInPlace ? h(WarningList, { warnings: [
+          `${name} is powered off, and gets the disks and hardware of the backup.`,
+          'Its current disks and snapshots are kept as a deleted VM until their space is needed.',
+        ] }) : warnings ? h(WarningList, { warnings }) : newName && !invalidName && h('p.quiet.after', 'Checking the protection of the restored VM…')),
       h(Problem, { text: error })),
   }] })
 }
 
 /**
- * Copies files from a backup to a directory on the node that serves the console.
+ * Restores files from a backup for download, or to a directory on the node that serves the console.
  * @param {Props} props
  */
 export function RestoreFiles({ name, id }) {
@@ -80,29 +93,37 @@ export function RestoreFiles({ name, id }) {
   const [folder, setFolder] = useState('')
   const [fileSystem, setFileSystem] = useState('')
   const [isRunning, setRunning] = useState(false)
-  const [result, setResult] = useState(/** @type {RestoredFiles | undefined} */ (undefined))
-  // Errors go to the task list, because the user can leave this page before a long restore fails.
+  const [usesDirectory, setUsesDirectory] = useState(false)
+  const [savedIn, setSavedIn] = useState('')
+  const [error, setError] = useState('')
   const restore = backup && (async () => {
+    setError('')
     setRunning(true)
-    const request = { machine: name, id: backup.id, paths: guestPaths(paths), folder: folder.trim(), fileSystem: fileSystem.trim() || undefined }
-    setResult(await order(`Restoring files of ${name}`, () => call('POST', route('cluster', 'backups', 'restore-files'), request), '', request,
-      { again: restorePage(name, 'restore-files', backup) }))
+    const request = {
+      machine: name, id: backup.id, paths: guestPaths(paths), folder: usesDirectory ? folder.trim() : undefined, fileSystem: fileSystem.trim() || undefined,
+    }
+    const path = usesDirectory ? route('cluster', 'backups', 'restore-files') : route('restored-files')
+    const done = await order(`Restoring files of ${name}`, 'POST', path, request, { refused: setError, again: restorePage(name, 'restore-files', backup) })
+    if (done && request.folder) setSavedIn(request.folder)
     setRunning(false)
   })
-  return h(Wizard, { title: name, cancel: back, steps: [result ? {
+  return h(Wizard, { title: name, cancel: back, steps: [backup && savedIn ? {
     title: 'Restore files', buttons: () => h(Close, { to: back }),
-    show: () => h('p', { role: 'status' },
-      `The files from the backup of ${backupTime(result.backup)} are in `, h('code', result.folder), ` on ${result.node}.`),
+    show: () => h('p', { role: 'status' }, `The files from the backup of ${backupTime(backup)} are in `, h('code', savedIn), ` on ${node}.`),
   } : {
-    title: 'Restore files', word: 'Restore files', next: restore, isReady: guestPaths(paths).length > 0 && folder.trim().startsWith('/'),
+    title: 'Restore files', word: 'Restore files', next: restore,
+    isReady: guestPaths(paths).length > 0 && (!usesDirectory || folder.trim().startsWith('/')),
     show: () => together(
       h(SelectedBackup, { name, backup, problem }),
+      backup && h(CheckField, {
+        label: 'Save to a directory on the node', hint: 'Otherwise you download the files.', isOn: usesDirectory, set: setUsesDirectory,
+      }),
       backup && h('div.fields',
         h(TextField, {
           label: 'Paths in the guest', hint: 'One absolute path per line, such as /etc/nginx or C:\\Users\\anna.', tag: 'textarea',
           value: paths, set: setPaths, attributes: { autoFocus: true, rows: 4 },
         }),
-        h(TextField, {
+        usesDirectory && h(TextField, {
           label: 'Target directory', hint: `An absolute path on ${node}. The directory must be empty or not exist yet.`,
           value: folder, set: setFolder, attributes: { placeholder: `/var/tmp/${name}` },
         }),
@@ -110,8 +131,23 @@ export function RestoreFiles({ name, id }) {
           label: 'File system', hint: 'Optional, such as /dev/sdb1. By default, the file systems that the guest mounts are used.',
           value: fileSystem, set: setFileSystem,
         })),
-      isRunning && h('p.after', { role: 'status' }, 'The files are being restored. Keep this browser tab open.')),
+      isRunning && h('p.after', { role: 'status' }, 'The files are being restored. You can leave this page and return later.'),
+      h(Problem, { text: error }),
+      h(Downloads, { name })),
   }] })
+}
+
+/**
+ * The restored files of a VM that this node offers. The browser streams a link to disk, so a download can be larger than its memory.
+ * @param {{ name: string }} props
+ */
+function Downloads({ name }) {
+  /** @type {Answer<PreparedDownload[]>} */
+  const { answer = [], problem } = useAnswer(route('restored-files'), finishedTasksKey(useCluster(), name))
+  return h('div', { 'aria-live': 'polite' }, h(Problem, { text: problem }),
+    answer.filter(({ machine }) => machine === name).map(({ id, fileName, byteCount, expiresAt }) => h('p.after', { key: id },
+      h('a.button', { href: route('restored-files', id), download: fileName }, `Download ${fileName}`),
+      h('small.quiet', ` ${bytes(byteCount)}, available until ${clock(expiresAt)}`))))
 }
 
 /**

@@ -6,10 +6,10 @@ import { bytes } from '../words/numbers.js'
 
 /**
  * Where something new lies.
- * @param {{ value: string, set: (volume: string) => void }} props
+ * @param {{ value: string, set: (volume: string) => void, automatic?: string }} props automatic: describes the default
  */
-export const VolumeField = ({ value, set }) => h(ChoiceField, { label: 'Volume', value, set, options: [
-  ['', 'Automatic (most free space)'],
+export const VolumeField = ({ value, set, automatic = 'most free space' }) => h(ChoiceField, { label: 'Volume', value, set, options: [
+  ['', `Automatic (${automatic})`],
   ...volumesOf(useCluster()).map(({ label, largestFree }) =>
     /** @type {[string, string]} */ ([label, `${label} (${bytes(largestFree)} contiguous free space)`])),
 ] })
