@@ -29,7 +29,9 @@ struct DiskConnection {
         case .sata:
             let (number, link) = port.quotientAndRemainder(dividingBy: Self.portsPerAHCIController)
             let id = "sata\(number)"
-            let controller = Controller(id: id, device: ["driver": "ich9-ahci", "id": .text(id)], place: layout.ahci(number))
+            let first = definition.ports(on: .sata).first { $0 >= port - link } ?? port
+            let place = layout.ahci(number, firstDisk: first)
+            let controller = Controller(id: id, device: ["driver": "ich9-ahci", "id": .text(id)], place: place)
             self.init(ata: controller, bus: "\(id).\(link)", unit: 0)
         case .ide:
             let slot = layout.cdrom(definition.ports(on: .ide).count { $0 < port })

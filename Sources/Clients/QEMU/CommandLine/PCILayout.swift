@@ -73,11 +73,11 @@ enum PCILayout {
         }
     }
 
-    /// One of the three controllers for SATA disks. On i440FX, they take the last free functions of the chipset's slot.
-    func ahci(_ index: Int) -> Place {
+    /// One of the three controllers for SATA disks. i440FX has no free slot, so it takes that of its first disk.
+    func ahci(_ index: Int, firstDisk port: Int) -> Place {
         switch self {
         case .q35, .q35Bridge: Place(bus: "pcie.0", address: Self.hexadecimal(0x10 + index))
-        case .i440FX: Place(bus: "pci.0", address: "0x1." + Self.hexadecimal(5 + index))
+        case .i440FX: disk(port)
         }
     }
 
