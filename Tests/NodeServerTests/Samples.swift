@@ -370,7 +370,7 @@ enum Samples {
         ] + cases(of: VMRunState.self) + cases(of: MigrationPhase.self) + cases(of: MigrationOutcome.self) + cases(of: MigrationKind.self)
         + cases(of: Acceleration.self) + cases(of: CrashPolicy.self) + cases(of: MachinePolicy.Priority.self)
         + cases(of: APIError.Code.self) + incomingPhases + forming + status
-        + validations + placement + maintenance + cases(of: ValidationStatus.Phase.self) + cases(of: TestProgress.State.self)
+        + validations + placement + imports + maintenance + cases(of: ValidationStatus.Phase.self) + cases(of: TestProgress.State.self)
         + cases(of: Verdict.self)
         + cases(of: ClusterChange.Kind.self) + cases(of: ClusterChange.Outcome.self) + cases(of: Membership.State.self)
         + cases(of: JoinState.Phase.self) + cases(of: MemberOrder.Action.self) + consoles + cases(of: UserRole.self)

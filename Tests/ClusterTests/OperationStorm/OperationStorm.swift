@@ -50,7 +50,7 @@ final class OperationStorm {
     var repairs: [String] = []
     var checks: [@MainActor () async throws -> Void] = []
 
-    private var kernel = ""
+    var kernel = ""
 
     init(_ sites: TwoSites, settings: StormSettings, directory: String) {
         (self.sites, self.settings, self.directory) = (sites, settings, directory)

@@ -27,6 +27,7 @@ struct StormOperation {
     static let all = onVMs + onImages
 
     static let onImages: [Self] = [
+        importVM,
         Self("add-image", isLong: true) { call in
             let name = "image\(call.id)"
             let file = try call.storm.addImage(name)

@@ -3,7 +3,7 @@ import ClusterAPI
 import ClusterModel
 import NodeClient
 
-struct ImportCommand: ParsableCommand {
+struct ImportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import", abstract: "Follow, cut over and cancel the imports of VMs.",
         discussion: """
@@ -21,7 +21,12 @@ struct ImportCommand: ParsableCommand {
 }
 
 struct ListImports: RemoteCommand {
-    static let configuration = CommandConfiguration(commandName: "list", abstract: "List the imports of all nodes.")
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "List the imports of all nodes.",
+        discussion: """
+            EXAMPLE
+              apus import list
+            """)
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -31,7 +36,12 @@ struct ListImports: RemoteCommand {
 }
 
 struct ShowImport: RemoteCommand {
-    static let configuration = CommandConfiguration(commandName: "show", abstract: "Show the phase, progress and last error of an import.")
+    static let configuration = CommandConfiguration(
+        commandName: "show", abstract: "Show the phase, progress and last error of an import.",
+        discussion: """
+            EXAMPLE
+              apus import show web1
+            """)
     @Argument(help: "The name of the new VM.", transform: VMName.parse) var name: VMName
     @OptionGroup var connection: ConnectionOptions
 
@@ -44,7 +54,12 @@ struct ShowImport: RemoteCommand {
 struct WaitForImport: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "wait", abstract: "Wait until an import is complete or ready for the cutover.",
-        discussion: "Fails if the import fails, is canceled, or reports an error for ten minutes.")
+        discussion: """
+            Fails if the import fails, is canceled, or reports an error for ten minutes.
+
+            EXAMPLE
+              apus import wait web1
+            """)
     @Argument(help: "The name of the new VM.", transform: VMName.parse) var name: VMName
     @OptionGroup var connection: ConnectionOptions
 
@@ -96,7 +111,11 @@ struct CutOverImport: RemoteCommand {
 
 struct CancelImport: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cancel", abstract: "Cancel an import, remove its VM, and clean up the source host.")
+        commandName: "cancel", abstract: "Cancel an import, remove its VM, and clean up the source host.",
+        discussion: """
+            EXAMPLE
+              apus import cancel web1
+            """)
     @Argument(help: "The name of the new VM.", transform: VMName.parse) var name: VMName
     @Flag(help: "End the import even if the source host cannot be cleaned up.") var force = false
     @Flag(help: "Do not ask for confirmation.") var yes = false
@@ -109,7 +128,7 @@ struct CancelImport: RemoteCommand {
         do {
             status = try await ImportFollower(name: name, client: client, errorTimeout: .seconds(force ? 120 : 20)).wait()
         } catch let failure as CommandFailure where !force {
-            throw CommandFailure(message: "\(failure.message)\nIf the source host is gone, run: apus import cancel \(name) --force")
+            throw CommandFailure(message: "\(failure.message ?? "")\nIf the source host is gone, run: apus import cancel \(name) --force")
         }
         guard status.phase != .completed else {
             throw CommandFailure(message: "The import was already complete. Delete the VM with: apus vm delete \(name)")
@@ -121,7 +140,12 @@ struct CancelImport: RemoteCommand {
 struct RollBackImport: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "rollback", abstract: "Undo a warm import: delete the imported VM, and unlock its source.",
-        discussion: "Stop the imported VM first. The source does not have the data that was written after the cutover.")
+        discussion: """
+            Stop the imported VM first. The source does not have the data that was written after the cutover.
+
+            EXAMPLE
+              apus import rollback web1
+            """)
     @Argument(help: "The name under which the VM was imported.", transform: VMName.parse) var name: VMName
     @Flag(help: "Do not ask for confirmation.") var yes = false
     @OptionGroup var connection: ConnectionOptions
@@ -138,7 +162,12 @@ struct RollBackImport: RemoteCommand {
 struct RemoveImport: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "remove", abstract: "Remove an import that has ended from the list.",
-        discussion: "The imported VM is kept. Its source stays locked, and `apus import rollback` is no longer available.")
+        discussion: """
+            The imported VM is kept. Its source stays locked, and `apus import rollback` is no longer available.
+
+            EXAMPLE
+              apus import remove web1
+            """)
     @Argument(help: "The name under which the VM was imported.", transform: VMName.parse) var name: VMName
     @OptionGroup var connection: ConnectionOptions
 
@@ -150,7 +179,11 @@ struct RemoveImport: RemoteCommand {
 
 struct InspectImportHost: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "host", abstract: "Check the access to a libvirt or Proxmox VE host, and list its VMs.")
+        commandName: "host", abstract: "Check the access to a libvirt or Proxmox VE host, and list its VMs.",
+        discussion: """
+            EXAMPLE
+              apus import host root@oldhost
+            """)
     @Argument(help: "The source host as USER@HOST or USER@HOST:PORT.") var host: String
     @Option(help: ArgumentHelp("Trust the host key with this SHA256 fingerprint.", valueName: "fingerprint")) var hostKey: String?
     @OptionGroup var connection: ConnectionOptions
