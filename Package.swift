@@ -366,7 +366,7 @@ let package = Package(
             name: "ApplyTests",
             dependencies: ["ApplyRules", "ClusterAPI", "ClusterModel", "ClusterRules", "Manifests", "SeededRandom", "VMDefinitions"],
             exclude: ["fields.yaml"], swiftSettings: strict),
-        tests("VMImportTests", ["Checksums", "ClusterModel", "VMDefinitions", "VMImport"]),
+        tests("VMImportTests", ["Checksums", "ClusterModel", "SeededRandom", "VMDefinitions", "VMImport"]),
         tests("DurableFilesTests", ["DurableFiles"]),
         tests("ExecutorsTests", ["Executors"]),
         tests("ProcessesTests", ["Processes"]),

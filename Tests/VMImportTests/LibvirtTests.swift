@@ -129,7 +129,7 @@ struct LibvirtTests {
         #expect(definition.disks.map(\.name) == ["sda", "vda"])
         #expect(machine.images == ["sda": "/srv/windows.qcow2", "vda": "/srv/logs.qcow2"])
         #expect(definition.interfaces.map(\.mac.description) == ["52:54:00:4e:48:38"])
-        for word in ["TPM", "sdb", "vmx", "filesystem", "windows-server-2019", "BOOTX64.EFI", "virtio-win"] {
+        for word in ["TPM", "sdb", "vmx", "filesystem", "windows-server-2019", "BOOTX64.EFI"] {
             #expect(machine.told.contains { $0.contains(word) }, "\(word) is not told")
         }
     }

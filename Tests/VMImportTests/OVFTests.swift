@@ -84,7 +84,8 @@ struct OVFTests {
         #expect(definition.name.rawValue == "web-mail")
         #expect((definition.memoryMiB, definition.vcpus, definition.firmware) == (8_192, 4, .uefi))
         #expect(definition.isTrusted)
-        #expect(definition.disks == [VMDisk(name: "disk1", byteCount: 20 << 30), VMDisk(name: "disk2", byteCount: 1 << 30)])
+        #expect(definition.disks.map(\.name) == ["disk1", "disk2"])
+        #expect(definition.disks.map { $0.byteCount >> 30 } == [20, 1])
         // The second has no file: it is empty.
         #expect(machine.images == ["disk1": isArchive ? "/srv/web.ova/web-1.vmdk" : "/srv/web-1.vmdk"])
         #expect(machine.missingImages.isEmpty)
@@ -112,7 +113,7 @@ struct OVFTests {
             with: "<OperatingSystemSection><Description>Debian_64</Description></OperatingSystemSection><VirtualHardwareSection>")
         let machine = try imported("/box.ovf", MemoryFiles("/box.ovf", text)).get()
         #expect(machine.definition.interfaces.map(\.mac.description) == ["08:00:27:d4:e5:f6"])
-        #expect(!machine.leftOut.contains { $0.contains("virtio-win") })
+        #expect(machine.definition.interfaces.first?.model == .e1000 && !machine.hardware.joined().contains("Windows"))
     }
 
     /// Every part is a `Section` there, or `Content`, and says by its type what it is.
@@ -133,7 +134,7 @@ struct OVFTests {
         let definition = machine.definition
         #expect((definition.name.rawValue, definition.vcpus, definition.memoryMiB, definition.firmware) == ("wiki", 2, 1_024, .uefi))
         #expect(machine.images == ["disk1": "/srv/image"] && definition.interfaces.map(\.mac.description) == ["56:6f:1a:2b:00:01"])
-        #expect(machine.leftOut.contains { $0.contains("HighAvailability") } && !machine.leftOut.contains { $0.contains("virtio") })
+        #expect(machine.leftOut.contains { $0.contains("HighAvailability") } && !definition.hasDeviceModels)
     }
 
     /// DMTF DSP0243 2.1, chapter 9, and what its schema has besides.

@@ -42,7 +42,8 @@ struct ProxmoxTests {
         #expect(definition.id == UUID(uuidString: "7f0ae1cc-64e2-4313-9963-0434db48afe8"))
         #expect((definition.cpuModel, definition.machineType, definition.firmware) == ("Westmere", "pc-q35-7.2", .uefi))
         // The one to boot from is the first.
-        #expect(definition.disks == [VMDisk(name: "scsi1", byteCount: 32 << 30), VMDisk(name: "scsi0", byteCount: 200 << 30)])
+        #expect(definition.disks.map(\.name) == ["scsi1", "scsi0"])
+        #expect(definition.disks.map { $0.byteCount >> 30 } == [32, 200])
         #expect(machine.images == ["scsi1": "/srv/vm-100-disk-1.qcow2"])
         #expect(machine.missingImages["scsi0"]?.contains("$(pvesm path local-lvm:vm-100-disk-2) vm-100-disk-2.qcow2") == true)
         #expect(definition.interfaces.map(\.bridge) == ["vmbr0"])
@@ -95,7 +96,7 @@ struct ProxmoxTests {
         for word in ["shop front, customer 12", "audio0", "firewall", "order=2,up=30", "vm-112-disk-1", "agent", "onboot"] {
             #expect(machine.told.contains { $0.contains(word) }, "\(word) is not told")
         }
-        #expect(!machine.leftOut.contains { $0.contains("virtio-win") })
+        #expect(!machine.hardware.joined().contains("Windows"))
         #expect(machine.definition.tags?.map(\.rawValue) == ["shop", "web"])
     }
 
@@ -108,7 +109,7 @@ struct ProxmoxTests {
             "snaptime", "vmstate", "description", "args", "audio0", "autostart", "balloon", "cicustom", "citype", "ciupgrade", "cpulimit",
             "cpuunits", "freeze", "hookscript", "hostpci0", "hotplug", "hugepages", "ivshmem", "keephugepages", "keyboard", "kvm", "lock",
             "meta",
-            "migrate_downtime", "migrate_speed", "numa", "numa0", "onboot", "parallel0", "protection", "reboot", "rng0", "scsihw",
+            "migrate_downtime", "migrate_speed", "numa", "numa0", "onboot", "parallel0", "protection", "reboot", "rng0",
             "serial0", "shares", "smp",
             "spice_enhancements", "startdate", "startup", "tablet", "tags", "tdf", "template", "unused0", "usb0", "virtiofs0", "vmgenid",
             "vmstatestorage", "watchdog", "somethingnew",

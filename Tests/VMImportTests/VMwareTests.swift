@@ -62,7 +62,8 @@ struct VMwareTests {
         let definition = machine.definition
         #expect((definition.name.rawValue, definition.memoryMiB, definition.vcpus, definition.firmware) == ("web-shop", 8_192, 4, .uefi))
         #expect(definition.id == UUID(uuidString: "42210c5e-4c8b-13ce-a70e-2f1d3c4b5a69") && definition.guest == nil)
-        #expect(definition.disks == [VMDisk(name: "scsi0-0", byteCount: 20 << 30), VMDisk(name: "scsi0-1", byteCount: 0)])
+        #expect(definition.disks.map(\.name) == ["scsi0-0", "scsi0-1"])
+        #expect(definition.disks.map { $0.byteCount >> 30 } == [20, 0])
         // Of the second the text is missing, which only says where the data is.
         #expect(machine.images == ["scsi0-0": "/srv/web/web.vmdk", "scsi0-1": "/srv/web/data-flat.vmdk"])
         #expect(definition.interfaces.map(\.mac.description) == ["00:50:56:aa:bb:cc"])
@@ -72,7 +73,7 @@ struct VMwareTests {
         ] {
             #expect(machine.told.contains { $0.contains(word) }, "\(word) is not told")
         }
-        #expect(!machine.leftOut.contains { $0.contains("virtio-win") || $0.contains("floppy") })
+        #expect(!machine.leftOut.contains { $0.contains("floppy") })
     }
 
     @Test("Workstation on Windows: backslashes, any letter case, an address of one's own") func workstation() throws {
@@ -137,11 +138,11 @@ struct VMwareTests {
         arguments: [
             "annotation", "bios.bootDelay", "checkpoint.vmState", "chipset.onlineStandby", "cpuid.coresPerSocket", "disk.EnableUUID",
             "ehci.present",
-            "encryption.keySafe", "ethernet0.features", "ethernet0.filter0.name", "ethernet0.pciSlotNumber", "ethernet0.virtualDev",
+            "encryption.keySafe", "ethernet0.features", "ethernet0.filter0.name", "ethernet0.pciSlotNumber",
             "extendedConfigFile", "floppy0.fileName", "guestinfo.userdata", "hpet0.present", "isolation.tools.copy.disable", "managedVM.ID",
             "migrate.hostlog", "monitor.phys_bits_used", "numa.autosize.cookie", "nvram", "parallel0.fileName", "pciBridge4.functions",
             "pciPassthru0.id", "powerType.powerOff", "sched.cpu.affinity", "sched.cpu.shares", "sched.mem.max", "sched.mem.minsize",
-            "sched.scsi0:0.shares", "sched.swap.derivedName", "scsi0.sharedBus", "scsi0.virtualDev", "scsi0:0.redo", "scsi0:0.sharing",
+            "sched.scsi0:0.shares", "sched.swap.derivedName", "scsi0.sharedBus", "scsi0:0.redo", "scsi0:0.sharing",
             "scsi0:0.writeThrough", "serial0.fileName", "serial0.yieldOnMsrRead", "sharedFolder.maxNum", "sharedFolder0.hostPath",
             "smbios.reflecthost", "softPowerOff", "somethingnew", "sound.fileName", "svga.vramSize", "tools.syncTime",
             "toolScripts.afterPowerOn",

@@ -16,7 +16,9 @@ struct GuestMachine: Sendable {
 
     let stage: ClusterStage
     let name: VMName
-    let id = UUID()
+    var id = UUID()
+    /// The disk that ``journal()`` reads.
+    var journalDisk = "root"
     let mac: String
     let onCrash: CrashPolicy
     let isThin: Bool
@@ -256,7 +258,7 @@ struct GuestMachine: Sendable {
     /// Reads the guest's journal on its volume at one moment.
     func journal() async throws -> JournalReport {
         let client = try client(ClusterStage.n1)
-        var extent = try #require(try await client.machine(name).machine.extents["root"])
+        var extent = try #require(try await client.machine(name).machine.extents[journalDisk])
         extent.byteOffset += LabGuest.journalOffset
         var disks: [SharedDiskStatus] = []
         // A node whose SAN has just come back logs in first.
