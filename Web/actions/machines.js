@@ -10,6 +10,7 @@ import { inactiveReason } from '../words/conditions.js'
 import { counted, some } from '../words/numbers.js'
 import { copyActions } from './copies.js'
 import { powerActions } from './power.js'
+import { virtioActions } from './virtio.js'
 
 /**
  * What can be done with one machine or several.
@@ -51,6 +52,7 @@ export function machineActions(machines, session) {
     isOne ? [
       { label: 'Edit settings…', key: 'e', to: pageOf('machines', names[0], 'change'), reason: mayNot ?? unknownReason },
       { label: 'High availability…', key: 'w', to: pageOf('machines', names[0], 'policy'), reason: mayNotHere },
+      ...virtioActions(machines[0], mayNot ?? unknownReason),
       { label: 'Clone…', to: pageOf('machines', names[0], 'clone'), reason: mayNotHere ?? unknownReason },
     ] : [],
     isOne ? copyActions(machines[0], session).map(action => ({ ...action, reason: action.reason ?? unknownReason })) : [],
