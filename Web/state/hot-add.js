@@ -1,6 +1,9 @@
 /** @typedef {{ memory: number, vcpus: number, maxMemory?: string, maxVcpus?: string }} SizeForm memory in GiB; an empty maximum disables hot-add */
 
-/** The form fields for the maximums of a VM. @param {VMDefinition} definition */
+/**
+ * The form fields for the maximums of a VM.
+ * @param {VMDefinition} definition
+ */
 export const maximumsForm = ({ maxMemoryMiB, maxVCPUs }) =>
   ({ maxMemory: maxMemoryMiB ? String(maxMemoryMiB / 1024) : '', maxVcpus: String(maxVCPUs ?? '') })
 
@@ -14,7 +17,10 @@ export const maximumsOf = ({ maxMemory, maxVcpus }, basis) => ({
   ...maxVcpus || basis?.maxVCPUs ? { maxVCPUs: maxVcpus ? Number(maxVcpus) : undefined } : {},
 })
 
-/** Why each maximum is invalid. @param {SizeForm} form */
+/**
+ * Why each maximum is invalid.
+ * @param {SizeForm} form
+ */
 export const maximumProblems = ({ memory, vcpus, maxMemory, maxVcpus }) => ({
   memory: maxMemory && !(Number(maxMemory) >= memory && Number(maxMemory) <= 4096) ? `Enter ${memory} to 4096 GiB, or clear the field.` : undefined,
   vcpus: maxVcpus && !(Number(maxVcpus) >= vcpus && Number(maxVcpus) <= 240) ? `Enter ${vcpus} to 240, or clear the field.` : undefined,

@@ -15,7 +15,7 @@ import { protectionOf } from '../state/protection.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { inactiveReason, machineCondition } from '../words/conditions.js'
-import { afterCrash, firmwareOf, sendersOf } from '../words/machine-fields.js'
+import { afterCrash, firmwareOf, resourcesLabel, sendersOf } from '../words/machine-fields.js'
 import { bandwidth, bytes, counted, listed, mebibytes, percent } from '../words/numbers.js'
 import { drainLabel, readinessLabel } from '../words/policy.js'
 import { roleText } from '../words/replication.js'
@@ -131,6 +131,8 @@ const Settings = ({ machine: { machine: { definition }, policy, replication, gen
     h('dt', 'Replication'), h('dd', h('a', { href: `${pageOf('replication')}?vm=${definition.name}` }, roleText(replication)))),
   h('dt', 'CPU model'), h('dd', definition.cpuModel),
   h('dt', 'Machine type'), h('dd', `${definition.machineType}, ${firmwareOf(definition)}`),
+  (definition.maxVCPUs || definition.maxMemoryMiB) && together(
+    h('dt', 'Hot-add'), h('dd', `Up to ${resourcesLabel({ vcpus: definition.maxVCPUs, memoryMiB: definition.maxMemoryMiB })}`)),
   h('dt', 'On crash'), h('dd', afterCrash(definition)),
   h('dt', 'On node drain'), h('dd', drainLabel(policy)),
   policy?.startAfter && together(h('dt', 'Starts after'), h('dd', listed(policy.startAfter))),

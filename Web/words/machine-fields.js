@@ -15,7 +15,10 @@ export const afterCrash = ({ onCrash }) => onCrash === 'restart' ? 'Restart' : '
  */
 export const exactSize = mebibytes => mebibytes % 1024 ? `${grouped(mebibytes)} MiB` : `${grouped(mebibytes / 1024)} GiB`
 
-/** For example "2 vCPUs and 1 GiB of memory"; empty for neither. @param {{ vcpus?: number, memoryMiB?: number }} resources */
+/**
+ * For example "2 vCPUs and 1 GiB of memory"; empty for neither.
+ * @param {{ vcpus?: number, memoryMiB?: number }} resources
+ */
 export const resourcesLabel = ({ vcpus, memoryMiB }) =>
   [vcpus && counted(vcpus, 'vCPU'), memoryMiB && `${exactSize(memoryMiB)} of memory`].filter(Boolean).join(' and ')
 
