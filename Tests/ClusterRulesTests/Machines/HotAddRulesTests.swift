@@ -49,7 +49,7 @@ struct HotAddRulesTests {
         var current = boot
         for _ in 0..<400 {
             var wanted = current
-            wanted.memoryMiB += [-128, 0, 100, 128, 2_048, 262_144][random.below(6)]
+            wanted.memoryMiB += [-128, 0, 100, 128, 2_048, 204_800][random.below(6)]
             wanted.vcpus += random.below(6) - 1
             let next = DefinitionChange(from: current, to: wanted, plugs: plugs).now
             let modules = next.memoryModulesMiB
