@@ -13,11 +13,12 @@ import { listed } from '../words/numbers.js'
  * @returns {Action[]}
  */
 export function copyActions(machine, session) {
-  const { name, disks } = machine.machine.definition
+  const { name, disks, isTemplate } = machine.machine.definition
+  const isLocked = isTemplate ? 'A template cannot be changed.' : undefined
   const hasNone = disks.length ? undefined : 'The VM has no disks.'
   const isThick = disks.every(disk => disk.isThin) ? undefined : 'All disks must be thin-provisioned.'
   return [
-    { label: 'Take snapshot…', run: () => takeSnapshot(machine), reason: machineRefusal(session, 'operator') ?? hasNone ?? isThick },
+    { label: 'Take snapshot…', run: () => takeSnapshot(machine), reason: machineRefusal(session, 'operator') ?? isLocked ?? hasNone ?? isThick },
     { label: 'Back up…', run: () => backUp(name, session), reason: refusal(session, 'operator') ?? hasNone },
     { label: 'Export to files…', run: () => exportToFiles(name), reason: refusal(session, 'administrator') ?? hasNone },
     { label: 'Move disks…', to: pageOf('machines', name, 'move-disks'), reason: refusal(session, 'operator') ?? hasNone },

@@ -1,7 +1,7 @@
 import { ask, submitEach } from '../parts/question.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
-import { isOn, nameOf } from '../state/machines.js'
+import { isOn, isTemplate, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { impactWarnings } from '../state/protection-impact.js'
 import { mayRunHere } from '../state/replication.js'
@@ -10,6 +10,7 @@ import { inactiveReason } from '../words/conditions.js'
 import { counted, some } from '../words/numbers.js'
 import { copyActions } from './copies.js'
 import { powerActions } from './power.js'
+import { templateActions } from './templates.js'
 import { virtioActions } from './virtio.js'
 
 /**
@@ -35,6 +36,7 @@ export function machineActions(machines, session) {
   const mayNotIfOn = mayNot ?? (off.length ? undefined : !machines.every(mayRunHere) ? 'A VM that another site owns cannot start here.'
     : unknownReason ?? (isOne ? 'The VM is already running.' : 'All VMs are already running.'))
   const power = powerActions(machines, mayNot)
+  const startable = off.filter(machine => !isTemplate(machine))
   const stopped = off.filter(machine => !isOn(machine))
   const query = (/** @type {string[]} */ names) => names.map(name => `machines=${encodeURIComponent(name)}`).join('&')
   return [
@@ -45,7 +47,7 @@ export function machineActions(machines, session) {
     [
       { label: 'Migrate…', key: 'm', to: `${pageOf('move')}?${query(names)}`, reason: mayNotIfOff },
       ...stopped.length ? [{ label: 'Move to node…', to: `${pageOf('move-stopped')}?${query(stopped.map(nameOf))}`, reason: mayNot }] : [],
-      { label: 'Start', run: () => start(off), reason: mayNotIfOn },
+      { label: 'Start', run: () => start(startable), reason: mayNotIfOn ?? (startable.length ? undefined : 'A template cannot be started.') },
       { label: 'Shut down…', key: 's', run: () => shutDown(on), reason: mayNotIfOff },
       ...power.filter(action => !action.isDangerous),
     ],
@@ -54,6 +56,7 @@ export function machineActions(machines, session) {
       { label: 'High availability…', key: 'w', to: pageOf('machines', names[0], 'policy'), reason: mayNotHere },
       ...virtioActions(machines[0], mayNot ?? unknownReason),
       { label: 'Clone…', to: pageOf('machines', names[0], 'clone'), reason: mayNotHere ?? unknownReason },
+      ...templateActions(machines[0], mayNotHere ?? unknownReason),
     ] : [],
     isOne ? copyActions(machines[0], session).map(action => ({ ...action, reason: action.reason ?? unknownReason })) : [],
     [

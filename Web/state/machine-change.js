@@ -1,6 +1,7 @@
 import { isOperatorName } from '../words/names.js'
 import { quoted } from '../words/shell.js'
 import { adapterForm, adapterOf, linkOf } from './adapters.js'
+import { bootDevices } from './boot-order.js'
 import { hotAddHints, maximumsForm, maximumsOf } from './hot-add.js'
 import { limitSettings, limitsForm, withLimits } from './limits.js'
 import { hasOldKeys, isOn } from './machines.js'
@@ -27,6 +28,7 @@ export function formOf(machine) {
     // undefined where there is nothing to choose
     hasNewKeys: hasOldKeys(machine) ? false : undefined,
     limits: limitsForm(wantedOf(machine)),
+    boot: wantedOf(machine).boot ?? [],
     ...maximumsForm(wantedOf(machine)),
     disks: disks.map(asForm),
     interfaces: interfaces.map(adapterForm),
@@ -80,8 +82,8 @@ export const isComplete = ({ name, memory, vcpus, disks, interfaces, tags }, kno
  * @param {VMDefinition} basis
  * @returns {VMDefinition}
  */
-export function changed({ name, memory, vcpus, maxMemory, maxVcpus, vnc, restarts, disks, interfaces, drives, hasNewKeys, limits, ...notes }, basis) {
-  const boot = basis.boot?.filter(place => place === 'cdrom' ? drives.length : disks.some(disk => disk.name === place))
+export function changed({ name, memory, vcpus, maxMemory, maxVcpus, vnc, restarts, disks, interfaces, drives, hasNewKeys, limits, boot: order, ...notes }, basis) {
+  const boot = order.filter(device => bootDevices({ disks, drives, interfaces }).includes(device))
   return {
     ...basis, name, memoryMiB: Math.round(memory * 1024), vcpus, vnc, onCrash: restarts ? 'restart' : 'stop',
     ...maximumsOf({ maxMemory, maxVcpus }, basis),
@@ -89,7 +91,7 @@ export function changed({ name, memory, vcpus, maxMemory, maxVcpus, vnc, restart
       { ...basis.disks.find(disk => disk.name === name), name, byteCount: Math.round(size * 1024) * 2 ** 20, ...isThin && { isThin } }, limits)),
     interfaces: interfaces.map(form => withLimits(adapterOf(form, basis.interfaces.find(({ name }) => name === form.name)), limits)),
     cdroms: drives.length ? drives.map(({ image }) => image ? { image } : {}) : undefined,
-    boot: boot?.length ? boot : undefined, ...notesOf(notes), ...hasNewKeys && { secureBootKeys: '2023' },
+    boot: boot.length ? boot : undefined, ...notesOf(notes), ...hasNewKeys && { secureBootKeys: '2023' },
   }
 }
 
@@ -123,6 +125,7 @@ export function settingsOf(form, basis) {
     }),
     ...limitSettings(basis, next),
     ...setting('cdrom', drives(basis), drives(next)),
+    ...form.boot.join() === (basis.boot ?? []).join() ? [] : setting('boot', basis.boot?.join(), next.boot?.join()),
     ...setting('vnc', basis.vnc ? 'yes' : 'no', next.vnc ? 'yes' : 'no'),
     ...setting('onCrash', basis.onCrash, next.onCrash),
     ...setting('secureBootKeys', basis.secureBootKeys, next.secureBootKeys),

@@ -1,12 +1,14 @@
 import { bytes, byName } from '../words/numbers.js'
 import { adapterOf, linkOf, newAdapter, newMAC } from './adapters.js'
+import { bootDevices } from './boot-order.js'
+import { cloudInitOf, emptyCloudInit } from './cloud-init.js'
 import { maximumsOf } from './hot-add.js'
 import { notesOf } from './tags.js'
 
 /** What is asked for when a machine is made; the rest of its definition follows. */
 export const firstWish = {
   name: '', memory: 2, vcpus: 2, cpuModel: 'best', machineType: '', firmware: 'bios', vnc: true, isWindows: false, restarts: true, volume: '',
-  image: '', cdrom: '', description: '', tags: '', maxMemory: '', maxVcpus: '',
+  image: '', cdrom: '', description: '', tags: '', cloudInit: emptyCloudInit, isTemplate: false, boot: /** @type {string[]} */ ([]), maxMemory: '', maxVcpus: '',
   disks: [{ name: 'system', size: 20, isThin: true }], interfaces: [newAdapter('lan', '')],
 }
 /**
@@ -59,6 +61,9 @@ export function roomProblem({ volume, disks }, volumes) {
  */
 const roomOn = ({ disk }) => (disk.freeByteCount ?? 0) + (disk.deletedByteCount ?? 0)
 
+/** @param {MachineWish} wish */
+export const bootDevicesOf = wish => bootDevices({ ...wish, drives: wish.cdrom ? [wish.cdrom] : [] })
+
 /** @param {MachineWish} wish @param {ReturnType<typeof hardwareOf>} hardware @returns {VMDefinition} */
 export const definitionOf = (wish, { bridges, machineTypes }) => ({
   id: newID(),
@@ -68,6 +73,8 @@ export const definitionOf = (wish, { bridges, machineTypes }) => ({
   disks: wish.disks.map(disk => ({ name: disk.name, byteCount: Math.round(disk.size * 1024) * 2 ** 20, isThin: disk.isThin || undefined })),
   interfaces: wish.interfaces.map(adapter => adapterOf({ ...adapter, bridge: adapter.bridge || bridges[0] })),
   cdroms: wish.cdrom ? [{ image: wish.cdrom }] : undefined,
+  cloudInit: wish.image ? cloudInitOf(wish.cloudInit, wish.interfaces) : undefined, isTemplate: wish.isTemplate || undefined,
+  boot: wish.boot.length ? wish.boot.filter(device => bootDevicesOf(wish).includes(device)) : undefined,
   guest: wish.isWindows ? 'windows' : undefined, ...notesOf(wish),
 })
 
@@ -77,7 +84,7 @@ export const definitionOf = (wish, { bridges, machineTypes }) => ({
  * @param {string} name
  * @returns {VMDefinition}
  */
-export const copyOf = (definition, name) => ({
+export const copyOf = ({ isTemplate, ...definition }, name) => ({
   ...definition, name, id: newID(), interfaces: definition.interfaces.map(({ addresses, ...adapter }) => ({ ...adapter, mac: newMAC() })),
 })
 

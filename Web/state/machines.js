@@ -3,6 +3,9 @@ import { byName } from '../words/numbers.js'
 /** @param {VMStatus} machine */
 export const nameOf = machine => machine.machine.definition.name
 
+/** @param {VMStatus} machine */
+export const isTemplate = machine => machine.machine.definition.isTemplate === true
+
 /**
  * Whether its firmware refuses what Microsoft signs today, and nobody has agreed yet that this changes.
  * @param {VMStatus} machine

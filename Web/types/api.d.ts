@@ -209,6 +209,24 @@ interface DeletedMachineStatus {
 
 type Departure = 'live' | 'quick' | 'stop'
 
+interface DeployRequest {
+  diskByteCount?: number
+  gateways?: string[]
+  memoryMiB?: number
+  nameservers?: string[]
+  network?: string
+  passwordHash?: string
+  searchDomains?: string[]
+  sshKeys?: string[]
+  start?: boolean
+  tags?: string[]
+  user?: string
+  userData?: string
+  vcpus?: number
+  vms: { addresses?: string[], name: string, sshKeys?: string[] }[]
+  volume?: string
+}
+
 interface DestinationPlan {
   node: string
   plan?: MigrationPlan
@@ -740,6 +758,7 @@ interface SiteFailoverPlan {
 }
 
 interface SiteFailoverResult {
+  isTemplate?: boolean
   dataLossSeconds?: number  // The age of the recovery point. It lacks all later writes.
   details?: { definition: VMDefinition, isApplicationConsistent?: boolean, volumeBytes: Record<string, number>, warnings: string[] }  // Only in responses between nodes.
   isSkipped?: boolean  // True for a stale replica that was not selected by name. Its problem is not a failure.
@@ -817,6 +836,7 @@ interface VMDefinition {
   disks: VMDisk[]  // Disks, in boot order.
   firmware: { bios: {} } | { uefi: {} } | { kernel: { commandLine: string, initrd?: string, path: string } }
   freezesForBackup?: boolean  // Whether the guest agent freezes the guest file systems for a backup. Absent means true.
+  isTemplate?: boolean
   guest?: 'windows'  // Guest operating system, if it needs specific virtual devices.
   hotAdded?: { guestBaselineMiB?: number, modulesMiB: number[], vcpus: number }  // The part of memoryMiB and vcpus that was added since the VM booted. Ignored in requests.
   id: string  // SMBIOS system UUID of the VM.

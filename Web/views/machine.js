@@ -7,6 +7,7 @@ import { Spark } from '../parts/spark.js'
 import { Tags } from '../parts/tags.js'
 import { placeOf } from '../state/adapters.js'
 import { eventsAbout, pageOf } from '../state/address.js'
+import { bootLabel } from '../state/boot-order.js'
 import { useMigrations } from '../state/calls.js'
 import { volumesOf } from '../state/disks.js'
 import { limitsLabel } from '../state/limits.js'
@@ -133,6 +134,7 @@ const Settings = ({ machine: { machine: { definition }, policy, replication, gen
   h('dt', 'Machine type'), h('dd', `${definition.machineType}, ${firmwareOf(definition)}`),
   (definition.maxVCPUs || definition.maxMemoryMiB) && together(
     h('dt', 'Hot-add'), h('dd', `Up to ${resourcesLabel({ vcpus: definition.maxVCPUs, memoryMiB: definition.maxMemoryMiB })}`)),
+  definition.boot && h('dt', 'Boot order'), definition.boot && h('dd', definition.boot.map(bootLabel).join(', ')),
   h('dt', 'On crash'), h('dd', afterCrash(definition)),
   h('dt', 'On node drain'), h('dd', drainLabel(policy)),
   policy?.startAfter && together(h('dt', 'Starts after'), h('dd', listed(policy.startAfter))),

@@ -15,6 +15,7 @@ import { CloneMachine } from '../wizards/clone-machine.js'
 import { ConvertDisks } from '../wizards/convert-disks.js'
 import { CreateCluster } from '../wizards/create-cluster.js'
 import { CreateMachine } from '../wizards/create-machine.js'
+import { DeployTemplate } from '../wizards/deploy-template.js'
 import { Drain } from '../wizards/drain.js'
 import { Fencing } from '../wizards/fencing.js'
 import { ImportVMs } from '../wizards/import.js'
@@ -111,6 +112,7 @@ const guarded = {
   'create-machine': ['operator', 'create VMs'],
   'machines/change': ['operator', 'edit VMs'],
   'machines/clone': ['operator', 'clone VMs'],
+  'machines/deploy': ['operator', 'create VMs'],
   'machines/move-disks': ['operator', 'move VM disks'],
   'machines/policy': ['operator', 'edit high availability policies'],
   'machines/screen': ['operator', 'open VM consoles'],
@@ -163,6 +165,7 @@ export function pageAt([place = '', name, part], query) {
       if (part === 'move-disks') return h(MoveDisks, { key, name })
       if (part === 'convert-disks') return h(ConvertDisks, { key, name })
       if (part === 'clone') return h(CloneMachine, { key, name })
+      if (part === 'deploy') return h(DeployTemplate, { key, name })
       if (part === 'backups') return h(MachineBackups, { key, name })
       if (part === 'restore' || part === 'restore-files') {
         const id = query.get('id') ?? undefined

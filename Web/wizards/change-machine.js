@@ -3,6 +3,7 @@ import { CheckField, TextField } from '../parts/fields.js'
 import { WarningList } from '../parts/lists.js'
 import { newAdapter } from '../state/adapters.js'
 import { go, pageOf } from '../state/address.js'
+import { bootDevices } from '../state/boot-order.js'
 import { route } from '../state/calls.js'
 import { hasValidMaximums } from '../state/hot-add.js'
 import { changed, formOf, isComplete, knownDisks, settingsOf, timesOf, wantedOf } from '../state/machine-change.js'
@@ -16,6 +17,7 @@ import { tagProblem, tagsOf, typedTags } from '../state/tags.js'
 import { Missing } from '../views/missing.js'
 import { differences } from '../words/machine-fields.js'
 import { nextName } from '../words/names.js'
+import { BootOrder } from './boot-order.js'
 import { ChangedDisks } from './changed-disks.js'
 import { Drives } from './drives.js'
 import { Maximums } from './hot-add.js'
@@ -102,6 +104,11 @@ function Fields({ machine, known, form, set }) {
   const tags = typedTags(form.tags)
   const losesTag = !tagProblem(form.tags) && tagsOf(machine).some(tag => !tags.includes(tag))
   const warnings = useImpactWarnings(losesTag ? { tags: { [name]: tags } } : undefined)
+  if (machine.machine.definition.isTemplate) return together(
+    h('p', `${name} is a template. To change its hardware, convert it to a VM.`),
+    h('div.fields', h(TextField, { label: 'Name', hint: problem, value: form.name, set: name => set({ name }) })),
+    h(Notes, { notes: form, set }),
+    h(WarningList, { warnings }))
   /** @param {string} key @param {string} label @param {number} index @param {'MiB/s' | 'Mbit/s'} [unit] */
   const limit = (key, label, index, unit) => h(TextField, {
     key: `${index}/${key}`, label, value: form.limits[key] ?? '', set: text => set({ limits: { ...form.limits, [key]: text } }),
@@ -136,6 +143,8 @@ function Fields({ machine, known, form, set }) {
       form.disks.flatMap(({ name }, index) =>
         [limit(`iops.${name}`, `Disk ${name} (IOPS)`, index), limit(`bandwidth.${name}`, `Disk ${name} (MiB/s)`, index, 'MiB/s')]),
       form.interfaces.map(({ name }, index) => limit(`rate.${name}`, `Adapter ${name} (Mbit/s)`, index, 'Mbit/s'))),
+    h(Part, { title: 'Boot order', time: times.hardware }),
+    h(BootOrder, { boot: form.boot, devices: bootDevices(form), set: boot => set({ boot }) }),
     h(Part, { title: 'Options' }),
     h(CheckField, { label: 'Enable display (VNC)', hint: times.hardware, isOn: form.vnc, set: vnc => set({ vnc }) }),
     h(CheckField, { label: 'Restart after a crash', hint: times.restarts, isOn: form.restarts, set: restarts => set({ restarts }) }),

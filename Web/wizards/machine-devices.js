@@ -15,7 +15,7 @@ export const DisksAndNetworks = ({ wish, wish: { volume, disks, interfaces }, se
   h('div.fields',
     h(VolumeField, { value: volume, set: volume => set({ volume }) }),
     h(ImageFields, { wish, set })),
-  h('h3', 'Disks (in boot order)'),
+  h('h3', 'Disks'),
   h(Rows, {
     rows: disks, set: (/** @type {Disk[]} */ disks) => set({ disks }), cells: diskCells,
     most: 16, word: 'Add disk', another: { name: nextName('data', disks), size: 20, isThin: true },

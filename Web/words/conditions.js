@@ -48,8 +48,9 @@ export const inactiveReason = machine => isIsolated(machine) ? `${machine.owner}
   : machine.state === 'unknown' ? 'The state of the VM is unknown.' : 'The VM is not running.'
 
 /** @param {VMStatus} machine */
-const stoppedCondition = ({ replication, savedAt }) => replication?.role === 'replica' ? waiting('Replica')
-  : replication?.role === 'superseded' ? warning('Superseded') : savedAt ? stopped('Saved') : machineStates.stopped
+const stoppedCondition = ({ replication, savedAt, machine }) => replication?.role === 'replica' ? waiting('Replica')
+  : replication?.role === 'superseded' ? warning('Superseded') : savedAt ? stopped('Saved')
+    : machine.definition.isTemplate ? stopped('Template') : machineStates.stopped
 
 /** @type {Record<NodeState, Condition>} */
 const nodeStates = {
