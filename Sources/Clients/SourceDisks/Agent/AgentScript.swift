@@ -1,0 +1,11 @@
+/// The Python program that runs on a source host during one command (decision 0084).
+///
+/// The node sends it with each connection, so nothing is installed and both sides have the same version. It uses only the standard
+/// library of Python 3.6.
+enum AgentScript {
+    static let source: String = [support, nbd, hypervisors, tracking, copying, commands].joined(separator: "\n")
+    /// The shell command that reads ``source`` from its standard input and runs it.
+    static let command = "exec env LC_ALL=C.UTF-8 python3 -I -c 'import sys; exec(sys.stdin.buffer.read(\(source.utf8.count)))'"
+    /// The agent's first line. Earlier output comes from the profile of the login shell.
+    static let greeting = Array("apus-agent".utf8)
+}
