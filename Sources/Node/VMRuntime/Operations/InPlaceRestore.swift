@@ -21,6 +21,8 @@ struct InPlaceRestore: Sendable {
     private let definition: VMDefinition
     private let volume: String?
     private var name: VMName { definition.name }
+    /// A template is restored completely and stays a template.
+    private var starts: Bool { request.start == true && definition.isTemplate != true }
 
     /// Finds the backup, and checks what can be checked before any data is copied.
     init(of name: VMName, _ request: InPlaceRestoreRequest, on service: MachineService) async throws {
@@ -71,7 +73,6 @@ struct InPlaceRestore: Sendable {
     }
 
     func run() async throws -> VMStatus {
-        let starts = request.start == true
         let staging = try await service.maker.create(stagingName, from: backup, volume: volume, isLazy: starts, isStaging: true).machine
         let isCanceled = Job.current?.refuseCancellation(because: "The disks are being replaced.") == false
         return try await toItsEnd { () async throws -> VMStatus in
@@ -129,7 +130,7 @@ struct InPlaceRestore: Sendable {
         vm.copies.restoring = Restoring()
         vm.copies.revision += 1
         // A live restore is complete only when the VM has started.
-        try await Job.completing(request.start == true ? nil : Endpoints.restoreInPlace.description, subject: name) {
+        try await Job.completing(starts ? nil : Endpoints.restoreInPlace.description, subject: name) {
             try await vm.registry.settle(commands, if: [], requestedBy: vm.requester) { state in
                 state.deletedMachines?.contains { $0.machine.definition.id == staging.id } == true
             }

@@ -136,8 +136,8 @@ struct RestoreBackup: RemoteCommand {
         if detach.isSet { return try show(detached: await client.start(Endpoints.restoreInPlace, name, body: request)) }
         let status = try await OrderProgress.showingTask { try await client.call(Endpoints.restoreInPlace, name, body: request) }
         let result =
-            stopped
-            ? "\(name) was restored. Start it with: apus vm start \(name)"
+            status.state == .stopped
+            ? "\(name) was restored and is stopped."
             : "\(name) is running. Its disks are being restored in the background."
         try show(status) { result + "\nThe replaced disks are kept until their space is needed. See: apus vm list --deleted" }
     }
