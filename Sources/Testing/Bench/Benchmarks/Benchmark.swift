@@ -10,6 +10,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     case liveCalm = "live-1G-200M-at-50"
     case liveBusy = "live-1G-200M-at-400"
     case liveQueues = "live-2-queues"
+    case liveAdapters = "live-adapters"
     case devicePause = "pause-with-devices"
     case guestLoad = "guest-load"
     case quick = "quick-8G-1G-active"
@@ -53,7 +54,8 @@ enum Benchmark: String, CaseIterable, Sendable {
 
     var stage: Stage {
         switch self {
-        case .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .devicePause, .guestLoad, .quick, .drain, .serviceMemory, .diskPath,
+        case .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .liveAdapters, .devicePause, .guestLoad, .quick, .drain,
+            .serviceMemory, .diskPath,
             .thinDisk, .backup:
             .machines
         case .memoryStream: .stream
@@ -181,6 +183,7 @@ struct Bench: Sendable {
             try await liveMigration(
                 benchmark, GuestShape(memoryMiB: 1_024, dirty: (200, 400), maxDowntimeMilliseconds: 1_500), total: 0.4)
         case .liveQueues: try await liveMigration(benchmark, GuestShape(memoryMiB: 512, dirty: nil, queues: 2))
+        case .liveAdapters: try await adapterLoss(benchmark)
         case .devicePause: try await devicePause(benchmark)
         case .guestLoad, .cephDisk, .localDisk: try await guestLoad(benchmark)
         case .quick: try await quickMigration(benchmark)

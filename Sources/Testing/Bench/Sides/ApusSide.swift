@@ -34,6 +34,7 @@ struct ApusSide: Side {
     func definition(_ name: String, _ shape: GuestShape, mac: String = GuestShape.mac) throws -> VMDefinition {
         guard let address = MACAddress(mac) else { throw BenchError("\(mac) is not a MAC address.") }
         var adapter = VMInterface(name: "net0", mac: address, bridge: "br0")
+        adapter.effectiveModel = shape.adapterModel
         if shape.queues > 1 { adapter.queues = shape.queues }
         return VMDefinition(
             name: try VMName(name), id: UUID(), memoryMiB: shape.memoryMiB, vcpus: shape.queues, cpuModel: GuestShape.cpuModel,
@@ -52,6 +53,9 @@ struct ApusSide: Side {
         _ = try await client.startMachine(definition.name)
         let console = GuestConsole(try lab.node("n1").runtimeFolder + "/machines/\(GuestShape.name)/serial.log")
         try await console.wait(for: shape.readySign)
+        guard shape.adapterModel != .virtio else { return }
+        // An emulated adapter negotiates its link for some seconds.
+        try await poll("the guest responds") { try await lab.guestResponds(at: GuestShape.address) }
     }
 
     func scanMemory() async throws {

@@ -1,3 +1,4 @@
+import ClusterModel
 import Lab
 
 /// A guest to be moved. Both sides run the same kernel, initramfs and processor model with the same devices.
@@ -7,6 +8,8 @@ struct GuestShape: Sendable {
     var dirty: (megabytes: Int, perSecond: Int)?
     /// Queue pairs of the network adapter. The guest has one vCPU for each.
     var queues = 1
+    /// The model of the network adapter. Only ``ApusSide`` supports other models than virtio.
+    var adapterModel = AdapterModel.virtio
     /// Whether the guest serves `apus-lab-client load`.
     var servesLoad = false
     /// The downtime that both tools may cause. The default is QEMU's and Apus's.
