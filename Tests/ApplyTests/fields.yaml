@@ -24,6 +24,7 @@
 --- {name: vm, memory: 64M, disks: [{name: a}], networks: [{name: lan, bridge: br0, mac: 52-54-00-AA-00-01, macFilter: false, queues: 2}]}
 --- {name: vm, memory: 64M, disks: [{name: a}], networks: [{name: lan, bridge: br0, addresses: [192.0.2.10, "2001:DB8::/64"], rate: 100 Mbit/s}]}
 --- {name: vm, memory: 64M, disks: [{name: a}], networks: [{name: wan, network: office, vlans: [30-39, 21]}, {name: lan, bridge: br0}]}
+--- {name: vm, memory: 64M, disks: [{name: a, bus: SATA}], networks: [{name: lan, bridge: br0, model: e1000e}]}
 --- {name: vm, memory: 64M, disks: [{name: a, size: 16M, iops: 500, bandwidth: 50 MiB/s}]}
 --- {name: vm, memory: 64M, disks: [{name: b, size: 8M, thin: true}, {name: a}]}
 --- {name: vm, memory: 64M, disks: [{name: a}, {name: b}]}

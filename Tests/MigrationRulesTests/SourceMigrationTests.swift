@@ -105,10 +105,11 @@ struct SourceMigrationTests {
     }
 
     @Test(
-        "A guest that shuts itself down or crashes is not moved, and stays what it is",
+        "A guest that shuts down, crashes or has unsavable devices stays on the source",
         arguments: [
             (SourceFact.guestShutDown, SourceFailure.guestShutDown(web)),
             (.guestCrashed(.guestPanicked), .guestCrashed(web, .guestPanicked)),
+            (.switchoverRejected("A request is pending."), .transfer("A request is pending.")),
         ])
     func standsStill(fact: SourceFact, failure: SourceFailure) {
         for facts in [toTransfer, toTransfer + [.reachedPreSwitchover]] {

@@ -46,6 +46,23 @@ struct DefinitionChangeTests {
         #expect(old.later == wanted)
     }
 
+    @Test("A bus changes at the next start, and only virtio disks are hot-plugged", arguments: DiskBus.allCases.dropFirst())
+    func buses(bus: DiskBus) {
+        let virtio = Self.definition(["a", "b"])
+        var other = virtio
+        other.disks[1].bus = bus
+        // Disk c needs the port of disk b.
+        let changes: [(from: VMDefinition, to: VMDefinition, isImmediate: Bool)] = [
+            (virtio, other, false), (other, virtio, false), (Self.definition(["a"]), other, bus.isVirtio),
+            (other, Self.definition(["a"]), bus.isVirtio), (other, Self.definition(["a", "c"]), bus.isVirtio),
+        ]
+        for (current, wanted, isImmediate) in changes {
+            let change = DefinitionChange(from: current, to: wanted, plugs: Self.plugs)
+            #expect(change.now == (isImmediate ? wanted : current))
+            #expect(change.later == (isImmediate ? nil : wanted))
+        }
+    }
+
     @Test("What can change while it runs waits for nothing")
     func atOnce() {
         let current = Self.definition(["a"])
