@@ -1,12 +1,13 @@
 /**
  * A network adapter as it stands in a form.
- * @typedef {{ name: string, bridge: string, isFiltered: boolean, addresses: string, isKept?: boolean }} AdapterForm bridge: as `linkOf` says it; isFiltered: its guest
+ * @typedef {{ name: string, bridge: string, isFiltered: boolean, addresses: string, model?: AdapterModel, isKept?: boolean }} AdapterForm
+ *   bridge: as `linkOf` says it; isFiltered: its guest
  *   sends from the machine's own MAC addresses alone; addresses: the only IP addresses that it sends from, as they are typed; isKept: it is
  *   there, and keeps its name
  */
 
-/** @param {string} name @param {string} bridge @returns {AdapterForm} */
-export const newAdapter = (name, bridge) => ({ name, bridge, isFiltered: true, addresses: '' })
+/** @param {string} name @param {string} bridge @param {AdapterModel} [model] @returns {AdapterForm} */
+export const newAdapter = (name, bridge, model) => ({ name, bridge, isFiltered: true, addresses: '', ...model && { model } })
 
 /**
  * What an adapter is plugged into, as `apus vm set` takes it: `br0`, `network:office`.
@@ -24,8 +25,8 @@ export const linkLabel = link => link.startsWith('network:') ? link.slice('netwo
 export const placeOf = adapter => linkLabel(linkOf(adapter)) + (adapter.vlans ? ` with VLANs ${adapter.vlans.join()}` : '')
 
 /** @param {VMInterface} adapter @returns {AdapterForm} */
-export const adapterForm = ({ name, bridge, network, hasMACFilter = false, addresses = [] }) =>
-  ({ name, bridge: linkOf({ bridge, network }), isFiltered: hasMACFilter, addresses: addresses.join(', '), isKept: true })
+export const adapterForm = ({ name, bridge, network, model, hasMACFilter = false, addresses = [] }) =>
+  ({ name, bridge: linkOf({ bridge, network }), isFiltered: hasMACFilter, addresses: addresses.join(', '), ...model && { model }, isKept: true })
 
 /**
  * What a form asks for.
@@ -33,9 +34,11 @@ export const adapterForm = ({ name, bridge, network, hasMACFilter = false, addre
  * @param {VMInterface} [before] what it is; what the form does not show stays
  * @returns {VMInterface}
  */
-export function adapterOf({ name, bridge, isFiltered, addresses }, before) {
+export function adapterOf({ name, bridge, isFiltered, addresses, model }, before) {
   const typed = addresses.split(/[\s,]+/).filter(Boolean)
   const adapter = { mac: newMAC(), ...before, name, bridge, hasMACFilter: isFiltered || undefined, addresses: typed.length ? typed : undefined }
+  // Only virtio supports multiqueue.
+  if (model !== before?.model) Object.assign(adapter, { model, queues: undefined })
   const network = /^network:(.*)/.exec(bridge)?.[1]
   if (network) return { ...adapter, bridge: '', network }
   return before?.network ? { ...adapter, network: undefined, vlans: undefined } : adapter

@@ -13,7 +13,7 @@ import { notesOf, tagProblem } from './tags.js'
  */
 export const wantedOf = ({ planned, machine }) => planned ?? machine.definition
 
-/** @typedef {{ name: string, size: number, isThin?: boolean, isKept?: boolean }} DiskForm size in GiB; isKept: it is there, and keeps its name */
+/** @typedef {{ name: string, size: number, isThin?: boolean, bus?: DiskBus, isKept?: boolean }} DiskForm size in GiB; isKept: it is there, and keeps its name */
 /** @typedef {{ image: string }} DriveForm image: empty for none */
 /** @typedef {ReturnType<typeof formOf>} MachineForm memory in GiB */
 
@@ -37,7 +37,7 @@ export function formOf(machine) {
 }
 
 /** @param {VMDisk} disk @returns {DiskForm} */
-const asForm = ({ name, byteCount, isThin }) => ({ name, size: byteCount / 2 ** 30, ...isThin && { isThin }, isKept: true })
+const asForm = ({ name, byteCount, isThin, bus }) => ({ name, size: byteCount / 2 ** 30, ...isThin && { isThin }, ...bus && { bus }, isKept: true })
 
 /**
  * Disks that have something on them: none of them gets smaller, and those that were taken out can come back.
@@ -87,8 +87,11 @@ export function changed({ name, memory, vcpus, maxMemory, maxVcpus, vnc, restart
   return {
     ...basis, name, memoryMiB: Math.round(memory * 1024), vcpus, vnc, onCrash: restarts ? 'restart' : 'stop',
     ...maximumsOf({ maxMemory, maxVcpus }, basis),
-    disks: disks.map(({ name, size, isThin }) => withLimits(
-      { ...basis.disks.find(disk => disk.name === name), name, byteCount: Math.round(size * 1024) * 2 ** 20, ...isThin && { isThin } }, limits)),
+    disks: disks.map(({ name, size, isThin, bus }) => {
+      const before = basis.disks.find(disk => disk.name === name)
+      const byteCount = Math.round(size * 1024) * 2 ** 20
+      return withLimits({ ...before, name, byteCount, ...isThin && { isThin }, ...bus !== before?.bus && { bus } }, limits)
+    }),
     interfaces: interfaces.map(form => withLimits(adapterOf(form, basis.interfaces.find(({ name }) => name === form.name)), limits)),
     cdroms: drives.length ? drives.map(({ image }) => image ? { image } : {}) : undefined,
     boot: boot.length ? boot : undefined, ...notesOf(notes), ...hasNewKeys && { secureBootKeys: '2023' },
@@ -122,6 +125,16 @@ export function settingsOf(form, basis) {
       const before = basis.interfaces.find(({ name }) => name === adapter.name) ?? { hasMACFilter: true, addresses: undefined }
       const [was, is] = [before, adapter].map(({ hasMACFilter, addresses }) => ({ filter: hasMACFilter ? 'yes' : 'no', addresses: addresses?.join() ?? 'any' }))
       return [...setting(`macFilter.${adapter.name}`, was.filter, is.filter), ...setting(`addresses.${adapter.name}`, was.addresses, is.addresses)]
+    }),
+    // `apus vm set` gives a new device the bus or model of the first one.
+    ...next.disks.flatMap(({ name, bus = 'virtio' }) =>
+      setting(`bus.${name}`, (basis.disks.find(disk => disk.name === name) ?? basis.disks[0])?.bus ?? 'virtio', bus)),
+    ...next.interfaces.flatMap(({ name, model = 'virtio', queues = 1 }) => {
+      const before = basis.interfaces.find(adapter => adapter.name === name)
+      return [
+        ...setting(`model.${name}`, (before ?? basis.interfaces[0])?.model ?? 'virtio', model),
+        ...setting(`queues.${name}`, String(before?.queues ?? 1), String(queues)),
+      ]
     }),
     ...limitSettings(basis, next),
     ...setting('cdrom', drives(basis), drives(next)),

@@ -9,7 +9,8 @@ import { notesOf } from './tags.js'
 export const firstWish = {
   name: '', memory: 2, vcpus: 2, cpuModel: 'best', machineType: '', firmware: 'bios', vnc: true, isWindows: false, restarts: true, volume: '',
   image: '', cdrom: '', description: '', tags: '', cloudInit: emptyCloudInit, isTemplate: false, boot: /** @type {string[]} */ ([]), maxMemory: '', maxVcpus: '',
-  disks: [{ name: 'system', size: 20, isThin: true }], interfaces: [newAdapter('lan', '')],
+  disks: /** @type {{ name: string, size: number, isThin: boolean, bus?: DiskBus }[]} */ ([{ name: 'system', size: 20, isThin: true }]),
+  interfaces: [newAdapter('lan', '')],
 }
 /**
  * @typedef {typeof firstWish} MachineWish memory and sizes in GiB; the first bridge and machine type where none is named; image: the name of
@@ -70,7 +71,8 @@ export const definitionOf = (wish, { bridges, machineTypes }) => ({
   name: wish.name, memoryMiB: Math.round(wish.memory * 1024), vcpus: wish.vcpus, ...maximumsOf(wish), cpuModel: wish.cpuModel,
   machineType: wish.machineType || machineTypes[0], vnc: wish.vnc, onCrash: wish.restarts ? 'restart' : 'stop',
   firmware: wish.firmware === 'uefi' ? { uefi: {} } : { bios: {} },
-  disks: wish.disks.map(disk => ({ name: disk.name, byteCount: Math.round(disk.size * 1024) * 2 ** 20, isThin: disk.isThin || undefined })),
+  disks: wish.disks.map(({ name, size, isThin, bus }) =>
+    ({ name, byteCount: Math.round(size * 1024) * 2 ** 20, isThin: isThin || undefined, ...bus && { bus } })),
   interfaces: wish.interfaces.map(adapter => adapterOf({ ...adapter, bridge: adapter.bridge || bridges[0] })),
   cdroms: wish.cdrom ? [{ image: wish.cdrom }] : undefined,
   cloudInit: wish.image ? cloudInitOf(wish.cloudInit, wish.interfaces) : undefined, isTemplate: wish.isTemplate || undefined,

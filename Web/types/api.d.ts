@@ -2,6 +2,8 @@
 
 type Acceleration = 'kvm' | 'tcg'
 
+type AdapterModel = 'virtio' | 'e1000e' | 'vmxnet3' | 'e1000'
+
 interface AccessTokenReply {
   authority: string  // CA certificate for verifying the nodes, in PEM format.
   expires?: string
@@ -247,6 +249,8 @@ interface FailureImpact {
   summary: string
   verdict: ProtectionVerdict
 }
+
+type DiskBus = 'virtio' | 'virtio-scsi' | 'sata' | 'pvscsi' | 'ide'
 
 type FencingLevel = 'reservations' | 'agent' | 'watchdog'
 
@@ -855,6 +859,7 @@ interface VMDefinition {
 }
 
 interface VMDisk {
+  bus?: DiskBus  // Bus of the disk. Absent for virtio. A change takes effect at the next start.
   byteCount: number  // A multiple of 1 MiB. For a new disk with a source image, 0 selects the size of the image.
   bytesPerSecondLimit?: number  // Maximum bandwidth of reads and writes together, a multiple of 1 MiB/s. Absent for no limit.
   iopsLimit?: number  // Maximum reads and writes per second. Absent for no limit.
@@ -869,6 +874,7 @@ interface VMInterface {
   bridge: string  // Bridge on the node. Empty if network is set.
   hasMACFilter?: boolean  // If true, frames that the guest sends from a MAC address other than its own are dropped.
   mac: string
+  model?: AdapterModel  // Model of the adapter. Absent for virtio. A change takes effect at the next start.
   name: string
   network?: string  // Name of a VM network of the cluster.
   port?: number  // Device slot of the network adapter, if it differs from the position in the list.

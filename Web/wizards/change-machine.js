@@ -136,7 +136,7 @@ function Fields({ machine, known, form, set }) {
     h(Part, { title: 'Network adapters', time: times.interfaces }),
     h(Rows, {
       rows: form.interfaces, set: (/** @type {Adapter[]} */ interfaces) => set({ interfaces }), cells: adapterCells(bridges),
-      most: 8, word: 'Add network adapter', another: newAdapter(nextName('net', form.interfaces), bridges[0]),
+      most: 8, word: 'Add network adapter', another: newAdapter(nextName('net', form.interfaces), bridges[0], form.interfaces[0]?.model),
     }),
     form.disks.length + form.interfaces.length > 0 && h(Part, { title: 'Limits', time: times.restarts }),
     h('div.fields',

@@ -1,8 +1,10 @@
 import { h, together } from '../parts/element.js'
 import { QuantityInput } from '../parts/fields.js'
 import { diskProblem, putBack } from '../state/machine-change.js'
+import { busLabels } from '../words/device-models.js'
 import { nextName } from '../words/names.js'
 import { listed } from '../words/numbers.js'
+import { modelSelect } from './model-select.js'
 import { Rows } from './rows.js'
 
 /** @typedef {import('../state/machine-change.js').DiskForm} Disk */
@@ -19,7 +21,7 @@ export function ChangedDisks({ disks, known, set, inUse }) {
     h(Rows, {
       rows: disks, set, cells: diskCells(disks, known), most: 16, word: 'Add disk',
       away: (/** @type {Disk} */ disk) => disk.isKept ? 'Detach' : 'Remove',
-      another: { name: nextName('data', [...disks, ...known]), size: 20, isThin: disks.every(disk => disk.isThin) },
+      another: { name: nextName('data', [...disks, ...known]), size: 20, isThin: disks.every(disk => disk.isThin), bus: disks[0]?.bus },
     }),
     out.length > 0 && h('p.quiet', `Detached disks keep their data and stay with the VM: ${listed(out.map(disk => disk.name))}.`,
       leaving.length > 0 && ` Unmount ${listed(leaving)} in the guest first.`),
@@ -39,6 +41,7 @@ const diskCells = (disks, known) => (/** @type {Disk} */ disk, /** @type {(part:
       attributes: { 'aria-label': `Size of ${disk.name} in GiB`, 'aria-invalid': problem !== undefined },
     }),
     'GiB',
+    modelSelect(`Bus of ${disk.name}`, busLabels, disk.bus, bus => change({ bus })),
     h('label', h('input', {
       type: 'checkbox', checked: Boolean(disk.isThin), disabled: disk.isKept, onChange: event => change({ isThin: event.target.checked }),
     }), ' Thin'),

@@ -1,8 +1,10 @@
 import { h, together } from '../parts/element.js'
 import { QuantityInput } from '../parts/fields.js'
 import { linkLabel, newAdapter } from '../state/adapters.js'
+import { busLabels, modelLabels } from '../words/device-models.js'
 import { nextName } from '../words/names.js'
 import { ImageFields } from './image-fields.js'
+import { modelSelect } from './model-select.js'
 import { Rows } from './rows.js'
 import { VolumeField } from './volume-field.js'
 
@@ -18,12 +20,12 @@ export const DisksAndNetworks = ({ wish, wish: { volume, disks, interfaces }, se
   h('h3', 'Disks'),
   h(Rows, {
     rows: disks, set: (/** @type {Disk[]} */ disks) => set({ disks }), cells: diskCells,
-    most: 16, word: 'Add disk', another: { name: nextName('data', disks), size: 20, isThin: true },
+    most: 16, word: 'Add disk', another: { name: nextName('data', disks), size: 20, isThin: true, bus: disks[0]?.bus },
   }),
   h('h3', 'Network adapters'),
   h(Rows, {
     rows: interfaces, set: (/** @type {Adapter[]} */ interfaces) => set({ interfaces }), cells: adapterCells(bridges),
-    most: 8, word: 'Add network adapter', another: newAdapter(nextName('net', interfaces), ''),
+    most: 8, word: 'Add network adapter', another: newAdapter(nextName('net', interfaces), '', interfaces[0]?.model),
   }))
 
 /** @param {Disk} disk @param {(part: Partial<Disk>) => void} change */
@@ -31,6 +33,7 @@ const diskCells = (disk, change) => together(
   h('input.input', { 'aria-label': 'Disk name', value: disk.name, onChange: event => change({ name: event.target.value }) }),
   h(QuantityInput, { value: disk.size, unit: 'GiB', set: size => change({ size: Number(size) }), attributes: { 'aria-label': 'Size (GiB)' } }),
   'GiB',
+  modelSelect('Disk bus', busLabels, disk.bus, bus => change({ bus })),
   h('label', { title: 'A thin-provisioned disk uses space on its volume only as data is written, and supports snapshots.' },
     h('input', { type: 'checkbox', checked: disk.isThin, onChange: event => change({ isThin: event.target.checked }) }), ' Thin'))
 
@@ -45,6 +48,7 @@ export const adapterCells = bridges => (
   h('select.input', {
     'aria-label': 'Network or bridge', value: adapter.bridge || bridges[0], onChange: event => change({ bridge: event.target.value }),
   }, bridges.map(bridge => h('option', { key: bridge, value: bridge }, linkLabel(bridge)))),
+  modelSelect('Adapter model', modelLabels, adapter.model, model => change({ model })),
   h('label', { title: 'Drops frames from other MAC addresses. Disable this if the guest has a bridge or runs its own VMs.' },
     h('input', { type: 'checkbox', checked: adapter.isFiltered, onChange: event => change({ isFiltered: event.target.checked }) }), ' MAC filter'),
   h('input.input', {
