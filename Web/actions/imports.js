@@ -5,6 +5,7 @@ import { volumesOf } from '../state/disks.js'
 import { order } from '../state/orders.js'
 import { refusal } from '../state/session.js'
 import { some } from '../words/numbers.js'
+import { parseQuantity } from '../words/quantities.js'
 
 /** @param {Cluster} cluster @param {Session | null | undefined} session @returns {Action} */
 export const importVMs = (cluster, session) => ({
@@ -50,10 +51,15 @@ const canRollBack = ({ phase, isWarm }) => isWarm && phase === 'completed'
 
 /** @param {string[]} names */
 const cutOver = names => ask({
-  title: `Cut over ${some(names)}?`, yes: 'Cut over', choice: { label: 'Power off the source VM if it does not shut down within 5 minutes' },
+  title: `Cut over ${some(names)}?`, yes: 'Cut over', field: { label: 'Shutdown timeout', first: '5min' },
+  choice: { label: 'Power off the source VM after the timeout' },
   text: 'Apus shuts down the source VM, copies the remaining changes and starts the VM in this cluster. The source disks are kept.',
-  submit: ({ isChecked }, callbacks) => submitEach(names, callbacks, (name, callbacks) =>
-    order(`Cutting over ${name}`, 'POST', route('imports', name, 'cutover'), { force: isChecked, timeoutSeconds: 300 }, callbacks)),
+  submit: async ({ text, isChecked }, callbacks) => {
+    const timeoutSeconds = parseQuantity(text, 'seconds')
+    if (!Number.isInteger(timeoutSeconds)) return callbacks.refused?.('Invalid timeout. Enter a duration such as 90s or 5min.')
+    return submitEach(names, callbacks, (name, callbacks) =>
+      order(`Cutting over ${name}`, 'POST', route('imports', name, 'cutover'), { force: isChecked, timeoutSeconds }, callbacks))
+  },
 })
 
 /** @param {string[]} names @param {boolean} force @returns {Question['submit']} */

@@ -34,6 +34,7 @@ export function ImportVMs() {
   const host = form.kind === 'host' && connection?.address === address ? connection.host : undefined
   const selected = host?.vms.filter(({ source }) => form.selected.has(source)) ?? []
   const isKeyUnconfirmed = host?.access === 'unknown-host-key' || host?.access === 'changed-host-key'
+  const areMapped = (/** @type {ImportEntry[]} */ entries) => sourceNetworks(entries).every(network => form.bridges.get(network))
 
   const connect = async () => {
     report(`Connecting to ${address}…`)
@@ -49,9 +50,11 @@ export function ImportVMs() {
     goTo(2)
   }
   const check = async () => {
-    setEntries(await previewAll(entries, form, report))
+    const previewed = await previewAll(entries, form, report)
+    setEntries(previewed)
     setCheckedForm(form)
-    if (isOpen()) goTo(3)
+    // A VM whose earlier check failed can add networks.
+    if (isOpen()) goTo(areMapped(previewed) ? 3 : 2)
   }
   const start = async () => {
     const rejected = await startAll(entries, form, report)
@@ -67,7 +70,7 @@ export function ImportVMs() {
       + `Not started: ${some(rejected.map(({ label }) => label))}.`)
   }
 
-  const canStart = checkedForm === form && entries.every(entry => importProblems(entry, entries).length === 0)
+  const canStart = checkedForm === form && areMapped(entries) && entries.every(entry => importProblems(entry, entries).length === 0)
   return h(Wizard, { title: 'Import VMs', cancel: pageOf('imports'), steps: [
     {
       title: 'Source', show: () => together(h(ImportSource, { form, set, host }), status),
@@ -77,7 +80,7 @@ export function ImportVMs() {
     },
     {
       title: 'Networks and settings', next: () => run(check),
-      isReady: entries.length > 0 && sourceNetworks(entries).every(network => form.bridges.get(network))
+      isReady: entries.length > 0 && areMapped(entries)
         && !entries.some(({ source }) => nameProblem(form.overrides.get(source)?.name ?? '', cluster)),
       show: () => together(h(ImportSettings, { form, set, entries, destinations }), status),
     },

@@ -7,7 +7,7 @@ struct Page: CustomStringConvertible, Sendable {
 
     static let all = [
         "", "machines", "machines/web1", "machines/web1/change", "machines/web1/clone", "machines/web1/policy", "machines/web1/serial",
-        "create-machine", "deleted-machines", "move?machines=web1",
+        "create-machine", "deleted-machines", "import", "imports", "move?machines=web1",
         "nodes", "nodes/n1", "nodes/n1/drain", "nodes/n1/fencing", "add-node", "fencing", "balance", "backups", "quorum", "storage",
         "add-volume", "create-backup-plan", "machines/web1/backups",
         "add-image", "networks", "events", "reports", "validate", "users", "users/anna/change", "users/anna/token", "add-user", "receivers",
