@@ -74,7 +74,7 @@ struct ImportTests {
 
     /// Requires that the guest continues an intact journal and responds on the network.
     private func requireWorking(_ machine: GuestMachine, boots: Int) async throws {
-        try await machine.awaitJournal(beyond: machine.journal().last)
+        try await machine.awaitJournal(beyond: machine.journal().last, within: 240)
         let journal = try await machine.journal()
         try #require(journal.good && journal.boots == boots, "\(journal)")
         let address = try #require(LabGuest.addresses(mac: machine.mac)).v4
