@@ -159,15 +159,20 @@ const atNextStart = 'Applies at the next start.'
  * @param {MachineForm} form
  * @returns {{ hardware?: string, memory?: string, vcpus?: string, disks?: string, interfaces?: string, drives?: string, restarts?: string }}
  */
-export function timesOf(machine, { drives }) {
+export function timesOf(machine, { drives, disks, interfaces }) {
   if (!isOn(machine)) return {}
   const { machineType, pciLayout, cdroms = [] } = machine.machine.definition
   // A machine of this type is built with so many places that can be used while it runs.
   const places = (/** @type {number} */ count) =>
     machineType.startsWith('pc-q35') && pciLayout !== 'bridge' ? `Applies immediately for up to ${count} devices, otherwise at the next start.` : atOnce
+  const running = machine.machine.definition
+  const hasBuses = [...disks, ...running.disks].some(({ bus }) => bus)
+  const hasModels = [...interfaces, ...running.interfaces].some(({ model }) => model)
   return {
     ...hotAddHints(machine.machine.definition),
-    hardware: atNextStart, disks: places(8), interfaces: places(4), restarts: atOnce,
+    hardware: atNextStart, restarts: atOnce,
+    disks: places(8) + (hasBuses ? ' Changing a bus, or adding or detaching a disk that is not VirtIO, applies at the next start.' : ''),
+    interfaces: places(4) + (hasModels ? ' Changing a model applies at the next start.' : ''),
     // QEMU changes what is in a drive, but not how many there are.
     drives: drives.length && drives.length === cdroms.length ? atOnce : atNextStart,
   }

@@ -116,3 +116,16 @@ test('Editing and cloning a VM preserve freezesForBackup', () => {
   assert.equal(changed({ ...formOf(machine()), vcpus: 4 }, unfrozen).freezesForBackup, false)
   assert.equal(copyOf(unfrozen, 'web2').freezesForBackup, false)
 })
+
+test('A form changes buses and models, and changes them back to virtio', () => {
+  const basis = { ...definition, interfaces: [{ ...definition.interfaces[0], queues: 2 }] }
+  const form = formOf(machine())
+  const edited = { ...form, disks: [{ ...form.disks[0], bus: 'sata' }, form.disks[1]], interfaces: [{ ...form.interfaces[0], model: 'e1000e' }] }
+  assert.deepEqual(settingsOf(edited, basis), ['bus.system=sata', 'model.lan=e1000e', 'queues.lan=1'])
+  assert.match(timesOf(machine(), edited).disks, /Changing a bus/)
+  const planned = changed(edited, basis)
+  assert.deepEqual(differences(basis, planned).map(({ what }) => what), ['Disk system', 'Adapter lan'])
+  assert.deepEqual(settingsOf(formOf(machine({ planned })), planned), [])
+  assert.deepEqual(settingsOf(form, planned), ['bus.system=virtio', 'model.lan=virtio'])
+  assert.deepEqual(settingsOf({ ...edited, disks: [...edited.disks, { name: 'logs', size: 1 }] }, planned), ['disk.logs=1GiB', 'bus.logs=virtio'])
+})

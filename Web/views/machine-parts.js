@@ -4,6 +4,7 @@ import { heads } from '../parts/heading.js'
 import { pageOf } from '../state/address.js'
 import { limitsLabel } from '../state/limits.js'
 import { current } from '../state/store.js'
+import { busSuffix } from '../words/device-models.js'
 import { differences, driveName } from '../words/machine-fields.js'
 import { bytes } from '../words/numbers.js'
 
@@ -23,7 +24,7 @@ export function Disks({ machine: { definition: { name: vm, disks }, detached = [
       h('th', { scope: 'row' }, name, isOut && h('span.quiet', ', detached'), h('p.small.quiet', limitsLabel(disk)),
         isOut && mayDelete && h('button.button.is-slim', { onClick: () => deleteDisk(vm, name), 'aria-label': `Delete disk… ${name}` }, 'Delete disk…')),
       h('td', label ? storageLink(label, pageOf('storage', label)) : '-'),
-      h('td.number', bytes(byteCount), isThin && h('span.quiet', ', thin')))
+      h('td.number', bytes(byteCount), isThin && h('span.quiet', ', thin'), h('span.quiet', busSuffix(disk))))
   }
   return disks.length + detached.length === 0 ? h('p.quiet', 'None') : h('table',
     heads({ Name: '', Volume: '', Size: 'number' }), h('tbody', disks.map(row(false)), detached.map(row(true))))

@@ -16,6 +16,7 @@ import { protectionOf } from '../state/protection.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { inactiveReason, machineCondition } from '../words/conditions.js'
+import { modelSuffix } from '../words/device-models.js'
 import { afterCrash, firmwareOf, resourcesLabel, sendersOf } from '../words/machine-fields.js'
 import { bandwidth, bytes, counted, listed, mebibytes, percent } from '../words/numbers.js'
 import { drainLabel, readinessLabel } from '../words/policy.js'
@@ -69,7 +70,7 @@ export function Machine({ name }) {
         h('tbody', definition.interfaces.map(adapter =>
           h('tr', { key: adapter.name },
             h('th', { scope: 'row' }, adapter.name, h('p.small.quiet', limitsLabel(adapter))),
-            h('td', placeOf(adapter)), h('td', adapter.mac), h('td', sendersOf(adapter))))))),
+            h('td', placeOf(adapter)), h('td', adapter.mac, h('span.quiet', modelSuffix(adapter))), h('td', sendersOf(adapter))))))),
       h('section',
         h('h2.subhead', 'Settings', !refusal(session, 'operator') && h('a', { href: pageOf('machines', name, 'policy') }, 'High availability')),
         h(Settings, { machine })),

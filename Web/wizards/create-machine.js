@@ -11,6 +11,7 @@ import { isTemplate, nameOf, sortedMachines } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { useCluster } from '../state/store.js'
 import { tagProblem } from '../state/tags.js'
+import { busSuffix, modelSuffix } from '../words/device-models.js'
 import { counted, listed, mebibytes } from '../words/numbers.js'
 import { BootOrder } from './boot-order.js'
 import { CloudInitFields } from './cloud-init.js'
@@ -86,7 +87,7 @@ export function CreateMachine() {
 /** @param {{ definition: VMDefinition, wish: MachineWish }} props */
 function Summary({ definition: { name, vcpus, memoryMiB, cpuModel, machineType, interfaces, cloudInit }, wish }) {
   const hardware = [counted(vcpus, 'vCPU'), mebibytes(memoryMiB), cpuModel, machineType, wish.firmware.toUpperCase()]
-  const disks = wish.disks.map(disk => `${disk.name} (${disk.size} GiB${disk.isThin ? ', thin' : ''})`)
+  const disks = wish.disks.map(disk => `${disk.name} (${disk.size} GiB${disk.isThin ? ', thin' : ''}${busSuffix(disk)})`)
   return h('dl.facts',
     h('dt', 'Name'), h('dd', name),
     h('dt', 'Hardware'), h('dd', hardware.join(', ')),
@@ -94,5 +95,5 @@ function Summary({ definition: { name, vcpus, memoryMiB, cpuModel, machineType, 
     wish.cdrom && together(h('dt', 'CD-ROM drive'), h('dd', wish.cdrom)),
     cloudInit && together(h('dt', 'Cloud-init'), h('dd', `${counted(cloudInit.sshKeys.length, 'SSH key')}, ${wish.cloudInit.address || 'DHCP'}`)),
     h('dt', 'Volume'), h('dd', wish.volume || 'Automatic (most free space)'),
-    h('dt', 'Networks'), h('dd', listed(interfaces.map(adapter => `${adapter.name} on ${placeOf(adapter)}`)) || 'None'))
+    h('dt', 'Networks'), h('dd', listed(interfaces.map(adapter => `${adapter.name} on ${placeOf(adapter)}${modelSuffix(adapter)}`)) || 'None'))
 }

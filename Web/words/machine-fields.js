@@ -46,8 +46,9 @@ const fieldsOf = definition => new Map([
   ['Machine type', definition.machineType],
   ['PCI layout', definition.pciLayout === 'bridge' ? 'Bridge' : definition.machineType.startsWith('pc-q35') ? 'Root ports' : 'Single bus'],
   ['Firmware', firmwareOf(definition)],
-  ...definition.disks.map(({ name, byteCount }) => pair(`Disk ${name}`, exactSize(byteCount / 2 ** 20))),
-  ...definition.interfaces.map(adapter => pair(`Adapter ${adapter.name}`, `${placeOf(adapter)}, ${adapter.mac}, allowed sources: ${sendersOf(adapter)}`)),
+  ...definition.disks.map(disk => pair(`Disk ${disk.name}`, exactSize(disk.byteCount / 2 ** 20) + busSuffix(disk))),
+  ...definition.interfaces.map(adapter =>
+    pair(`Adapter ${adapter.name}`, `${placeOf(adapter)}, ${adapter.mac}${modelSuffix(adapter)}, allowed sources: ${sendersOf(adapter)}`)),
   ...(definition.cdroms ?? []).map(({ image }, index) => pair(driveName(index), image ?? 'Empty')),
   ['Boot order', listed(definition.boot ?? [], 'then') || 'Disk order'],
   ['Secure Boot keys', definition.secureBootKeys ?? '2011'],
