@@ -50,7 +50,7 @@ struct ImportWizardTests {
             try await checkAccessibility(of: "import plan", browser)
             try await browser.click(.button, "Back")
             try await browser.write("renamed", into: "Name")
-            try await browser.choose("e1000e", from: "Adapter model")
+            try await browser.choose("Intel E1000E", from: "Adapter model")
             try await browser.click(.button, "Next")
             try await browser.click(.button, "Import 2 VMs")
             let expected: [(String, UInt8, AdapterModel)] = [("renamed", 1, .e1000e), ("appliance", 2, .vmxnet3)]
@@ -151,7 +151,7 @@ struct ImportWizardTests {
     }
 
     /// Opens the wizard on a cluster with one node.
-    private func withConsole(_ body: (ConsoleStage, Browser) async throws -> Void) async throws {
+    private func withConsole(_ body: @Sendable (ConsoleStage, Browser) async throws -> Void) async throws {
         let prefix = LabPrefix(letter: "w").own
         try await TestLab.run(prefix: prefix) {
             let description = try LabDescription(prefix: prefix, nodeCount: 1, owner: getpid())

@@ -1,8 +1,9 @@
 import { h, together } from '../parts/element.js'
-import { ChoiceField, TextField, optionsOf } from '../parts/fields.js'
+import { ChoiceField, TextField } from '../parts/fields.js'
 import { linkLabel } from '../state/adapters.js'
 import { sourceNetworks } from '../state/import-form.js'
 import { useCluster } from '../state/store.js'
+import { busLabels, modelLabels } from '../words/device-models.js'
 import { nameProblem } from './machine-hardware.js'
 import { VolumeField } from './volume-field.js'
 import { Problem } from './wizard.js'
@@ -51,6 +52,6 @@ function VMSettings({ entry: { label, preview, error }, overrides, set }) {
         attributes: { placeholder: 'Same as source' },
       }),
       choice('firmware', 'Firmware', [['bios', 'BIOS'], ['uefi', 'UEFI']]),
-      choice('diskBus', 'Disk bus', optionsOf(['virtio', 'virtio-scsi', 'sata', 'pvscsi', 'ide'])),
-      choice('adapterModel', 'Adapter model', optionsOf(['virtio', 'e1000e', 'vmxnet3', 'e1000']))))
+      choice('diskBus', 'Disk bus', Object.entries(busLabels)),
+      choice('adapterModel', 'Adapter model', Object.entries(modelLabels))))
 }
