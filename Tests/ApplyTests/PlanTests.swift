@@ -46,6 +46,27 @@ struct PlanTests {
         #expect(problem.contains("must not contain credentials") && !problem.contains("secret"))
     }
 
+    @Test("A template is created before its copies, and no document starts or changes it by accident")
+    func templates() throws {
+        var cluster = try ModelCluster()
+        let steps = try cluster.apply(
+            """
+            {name: web, memory: 1G, from: base, disks: [{name: a}]}
+            --- {name: base, memory: 1G, template: true, disks: [{name: a, size: 8M, thin: true}]}
+            """)
+        #expect(steps == ["Create VM base", "Create VM web"])
+        #expect(Set(cluster.inventory.vms.map(\.machine.definition.disks)).count == 1)
+        let rejected = [
+            "{name: base, state: running}": "cannot run", "{name: base, memory: 2G, disks: [{name: a}]}": "is a template",
+            "{name: db, memory: 1G, from: web}": "no template web", "{name: db, memory: 1G, from: base}": "not listed",
+            "{name: db, memory: 1G, from: base, disks: [{name: a, size: 4M}]}": "smaller", "{name: web}": "Cannot prune the template",
+        ]
+        for (document, text) in rejected {
+            let problems = cluster.problems(document, .init(prune: document == "{name: web}" ? .all : nil)).joined()
+            #expect(problems.contains(text), "\(document)")
+        }
+    }
+
     @Test("Every field is idempotent and survives an export, and no output contains a secret")
     func everyField() throws {
         var cluster = try ModelCluster()

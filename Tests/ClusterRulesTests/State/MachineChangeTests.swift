@@ -19,6 +19,19 @@ struct MachineChangeTests {
         try apply(command, at: StateFixture.place(state.lastEventID + 1, by: "anna"), to: &state)
     }
 
+    @Test("The log never has a running template")
+    func template() throws {
+        var state = try cluster()
+        try order(.raiseLevel(level: ClusterState.hardwareLevel), &state)
+        var template = StateFixture.machine("web")
+        template.definition.isTemplate = true
+        try order(.startMachine(machine: web), &state)
+        #expect(throws: CommandRejection.machineNotStopped(web)) { try order(.changeMachine(machine: template), &state) }
+        try order(.stopMachine(machine: web), &state)
+        try order(.changeMachine(machine: template), &state)
+        #expect(throws: CommandRejection.self) { try order(.startMachine(machine: web), &state) }
+    }
+
     @Test("What is planned is taken up by the change that makes it so")
     func planned() throws {
         var state = try cluster()

@@ -32,6 +32,10 @@ extension OperationStorm {
             statistics.verified["images", default: 0] += 1
         }
         while !checks.isEmpty { try await checks.removeFirst()() }
+        // The next round expects ordinary VMs. A restored backup can also be a template.
+        for (name, status) in statuses where status.machine.definition.isTemplate == true {
+            try await require("vm set \(name) template=no")
+        }
         for vm in vms { if let status = statuses[vm.name] { vm.endRound(with: status) } }
     }
 

@@ -159,6 +159,13 @@ struct StormOperation {
                 call.vm.steps(since: call.startedAt)
             }
         },
+        Self("deploy", isLong: true, when: \.vm.mayBeStopped) { call in
+            guard try await call.storm.attempt("vm set \(call.vm) template=yes", on: call.node) else { return }
+            if try await call.storm.attempt("vm start \(call.vm)", on: call.node) { throw Unexpected("The template \(call.vm) started.") }
+            try await call.create("vm deploy \(call.vm) vm\(call.id) --volume \(call.volume)", disks: call.vm.disks) {
+                call.vm.steps(since: call.startedAt)
+            }
+        },
         Self("file-backup", isLong: true) { call in
             let directory = "\(call.storm.directory)/backup\(call.id)"
             try await call.apus("vm backup \(call.vm) \(directory)")
