@@ -76,7 +76,7 @@ export const definitionOf = (wish, { bridges, machineTypes }) => ({
   interfaces: wish.interfaces.map(adapter => adapterOf({ ...adapter, bridge: adapter.bridge || bridges[0] })),
   cdroms: wish.cdrom ? [{ image: wish.cdrom }] : undefined,
   cloudInit: wish.image ? cloudInitOf(wish.cloudInit, wish.interfaces) : undefined, isTemplate: wish.isTemplate || undefined,
-  boot: wish.boot.length ? wish.boot.filter(device => bootDevicesOf(wish).includes(device)) : undefined,
+  boot: wish.boot.some(device => bootDevicesOf(wish).includes(device)) ? wish.boot.filter(device => bootDevicesOf(wish).includes(device)) : undefined,
   guest: wish.isWindows ? 'windows' : undefined, ...notesOf(wish),
 })
 
