@@ -1,4 +1,5 @@
 import { placeOf } from '../state/adapters.js'
+import { busSuffix, modelSuffix } from './device-models.js'
 import { counted, grouped, listed } from './numbers.js'
 
 const firmwares = { bios: 'BIOS', uefi: 'UEFI', kernel: 'direct kernel boot' }
