@@ -9,8 +9,10 @@ extension SourceVM {
     public func describeGuestDisks() async throws -> Description {
         var found = try await describe()
         var sizes: [String: UInt64] = [:]
+        var warnings: [String] = []
         try await runAgent(AgentRequest(command: .sizes, vm: name)) { message, _ in
             if case .size(let path, let count) = message { sizes[path] = count }
+            if case .note(let text) = message { warnings.append(text) }
         }
         // The agent has activated any inactive logical volumes.
         if sizes.keys.contains(where: { found.files.entries[$0] == nil }) { found = try await describe() }
@@ -19,6 +21,7 @@ extension SourceVM {
             (entry.head, entry.tail) = (Data(count: 512), Data(count: 512))
             found.files.entries[path] = entry.byteCount > 0 ? entry : nil
         }
+        found.warnings = warnings
         return found
     }
 

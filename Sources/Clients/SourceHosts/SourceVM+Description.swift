@@ -7,6 +7,8 @@ extension SourceVM {
         public var path: String
         public var state: State
         public var files: Files
+        /// What the administrator should know before a warm import.
+        public var warnings: [String] = []
     }
 
     /// What an import plan needs to know about files on the source host.

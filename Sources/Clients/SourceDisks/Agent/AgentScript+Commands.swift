@@ -25,9 +25,9 @@ extension AgentScript {
                 tracker = Tracker(self.vm, process, self.tag)
                 try:
                     tracker.reset()
-                    tracker.find_nodes({path: device for path, (_, device) in self.disks.items()})
+                    tracker.find_nodes(self.disks)
                     for path, node in tracker.nodes.items():
-                        basis = [tracker.identity, node["node-name"]]
+                        basis = [tracker.identity, node["node-name"], path in tracker.inexact]
                         self.copy.require_basis(path, basis, node["image"]["virtual-size"], len(tracker.bitmaps(node)) == 2)
                     tracker.add_bitmaps()
                     yield tracker
@@ -40,10 +40,11 @@ extension AgentScript {
                         tracker.reset()
 
             def copy_running(self, tracker):
-                with tracker.exports() as (exports, changes):
+                with tracker.changes() as changes:
                     for path, ranges in changes.items():
                         self.copy.add_changes(path, ranges)
                     self.copy.save()
+                with tracker.exports() as exports:
                     self.copy.run_pass(exports)
 
             def copy_stopped(self):
@@ -51,7 +52,7 @@ extension AgentScript {
                 stamps, exports = {path: self.stamp(path) for path in self.disks}, {}
                 with contextlib.ExitStack() as stack:
                     for path, (format, _) in self.disks.items():
-                        exports[path] = stack.enter_context(open_image(["--format", format, path]))
+                        exports[path] = stack.enter_context(open_disk(path, format))
                         self.copy.require_basis(path, stamps[path], exports[path].size)
                     self.copy.run_pass(exports)
                     self.check_disks()
@@ -133,10 +134,10 @@ extension AgentScript {
             def apply_logs(self, tracker):
                 """Changes the basis of each disk with a complete log. The other disks are compared."""
                 self.vm.activate()
-                for path in tracker.logs:
+                for path, (_, log) in tracker.logs.items():
                     stamp = self.stamp(path)
                     try:
-                        self.copy.add_changes(path, tracker.read_log(path))
+                        self.copy.add_changes(path, log.dirty_ranges(self.tag))
                         self.copy.disks[path]["basis"] = stamp
                     except Failure as error:
                         send("note", text="QEMU did not store the list of its last writes to %s: %s" % (path, error))
@@ -150,6 +151,13 @@ extension AgentScript {
                     info = json.loads(run("qemu-img", "info", "--force-share", "--output=json", "-f", format, path))
                     if not info.get("encrypted"):
                         send("size", path=path, count=info["virtual-size"])
+            # A plan must also work while the VM is busy. The transfer reports such errors.
+            with contextlib.suppress(Failure, OSError):
+                process = vm.process()
+                for path in Tracker(vm, process, "apus").find_inexact(disks) if process else []:
+                    send("note", text=(
+                        "The cutover must read all of %s while the VM is off, because its QEMU is older than 9.0 and has I/O threads. "
+                        "For a short cutover, remove the I/O threads and restart the VM before the import." % path))
 
         def take_over(directory):
             """Locks the state of an import, and stops an agent that a cut link has left behind."""

@@ -83,11 +83,12 @@ extension AgentScript {
                 return self.ranges(start, end, lambda flags: not flags & 2)
 
         @contextlib.contextmanager
-        def open_image(arguments, bitmap=None):
-            """Opens an image that no VM uses. qemu-nbd exits when its only client disconnects."""
+        def open_image(options, bitmap=None, arguments=()):
+            """Opens an image with qemu-nbd, which exits when its only client disconnects."""
             with tempfile.TemporaryDirectory(prefix="apus-") as directory, tempfile.TemporaryFile() as errors:
                 path = directory + "/nbd"
-                command = ["qemu-nbd", "--read-only", "--socket", path] + (["--bitmap", bitmap] if bitmap else []) + arguments
+                command = ["qemu-nbd", "--read-only", "--socket", path, *(["--bitmap", bitmap] if bitmap else arguments)]
+                command.append("json:" + json.dumps(options))
                 server = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=errors, stderr=errors)
                 try:
                     export, deadline = None, time.monotonic() + 60
@@ -105,5 +106,17 @@ extension AgentScript {
                 finally:
                     server.kill()
                     server.wait(60)
+
+        def open_disk(path, format, is_shared=False):
+            """Opens a disk without the page cache, which can be stale after the direct writes of QEMU."""
+            arguments = ["--cache=none"]
+            try:
+                os.close(os.open(path, os.O_RDONLY | os.O_DIRECT))
+            except OSError as error:
+                if error.errno != errno.EINVAL:
+                    raise
+                arguments = []
+            file = {"driver": "host_device" if os.stat(path).st_rdev else "file", "filename": path}
+            return open_image({"driver": format, "force-share": is_shared, "file": file}, arguments=arguments)
         """#
 }

@@ -1,7 +1,8 @@
 extension AgentScript {
     /// Messages, commands, files and ranges.
     static let support = #"""
-        import base64, contextlib, fcntl, glob, hashlib, json, os, re, shutil, signal, socket, struct, subprocess, sys, tempfile, time, uuid
+        import base64, contextlib, errno, fcntl, glob, hashlib, json, os, re, shutil, signal, socket
+        import struct, subprocess, sys, tempfile, time, uuid
         from xml.etree import ElementTree
 
         CLUSTER, MIB = 64 << 10, 1 << 20

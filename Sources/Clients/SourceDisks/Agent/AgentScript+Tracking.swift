@@ -1,15 +1,44 @@
 extension AgentScript {
     /// Change tracking in the QEMU process of the source VM.
     static let tracking = #"""
+        class BitmapImage:
+            """A qcow2 image through which QEMU passes a bitmap. QEMU stores the bitmap only when it closes the image cleanly.
+
+            A log also accepts writes, and discards their data.
+            """
+            def __init__(self, path, size, is_log):
+                remove(path)
+                self.file, self.data = open(path, "xb"), {"data-file": {"driver": "null-co", "size": size + CLUSTER}} if is_log else {}
+                with tempfile.TemporaryDirectory(prefix="apus-") as temporary:
+                    options = "data_file=%s/data" % temporary if is_log else "compat=1.1"
+                    run("qemu-img", "create", "-f", "qcow2", "-o", options, temporary + "/image", str(size))
+                    with open(temporary + "/image", "rb") as template:
+                        self.file.write(template.read())
+                self.file.flush()
+                if is_log:
+                    # Reserve all metadata, because a full file system would fail the writes of the guest.
+                    os.posix_fallocate(self.file.fileno(), 0, size // CLUSTER * 9 + 4 * MIB)
+                directory = os.path.dirname(path)
+                os.fchown(self.file.fileno(), os.stat(directory).st_uid, -1)
+                if "security.selinux" in os.listxattr(directory):
+                    os.setxattr(self.file.fileno(), "security.selinux", os.getxattr(directory, "security.selinux"))
+
+            def options(self, path):
+                return {"driver": "qcow2", "backing": None, "file": {"driver": "file", "filename": path, "locking": "off"}, **self.data}
+
+            def dirty_ranges(self, bitmap):
+                with open_image(self.options("/proc/%d/fd/%d" % (os.getpid(), self.file.fileno())), bitmap) as export:
+                    return export.dirty_ranges()
+
         class Tracker:
             """Tracks the writes of one QEMU process. The names of all its objects in QEMU start with the tag."""
             def __init__(self, vm, process, tag):
                 self.vm, self.tag, (self.pid, self.directory) = vm, tag, process
                 self.identity = process_identity(self.pid)
                 self.socket = "%s/%s-%s" % (self.directory, tag, self.pid)
-                # QEMU exports only a disabled bitmap, so each pass moves the bits from the first to the second.
+                # Each pass moves the bits from the first bitmap to the second, which keeps them until the agent has stored them.
                 self.recording, self.frozen = tag + "-recording", tag + "-frozen"
-                self.nodes, self.logs = {}, {}
+                self.nodes, self.formats, self.logs, self.inexact = {}, {}, {}, []
 
             def is_running(self):
                 return self.identity is not None and process_identity(self.pid) == self.identity
@@ -58,16 +87,24 @@ extension AgentScript {
             def bitmaps(self, node):
                 return {bitmap.get("name") for bitmap in node.get("dirty-bitmaps", [])} & {self.recording, self.frozen}
 
-            def find_nodes(self, devices):
+            def find_nodes(self, disks):
                 """Finds the block node through which each device writes."""
                 blocks = self.execute("query-block")
                 if any(job["status"] != "concluded" for job in self.execute("query-jobs")):
                     raise Failure("A backup or another block job of the VM is running on the source host.", "busy")
-                for path, device in devices.items():
+                for path, (format, device) in disks.items():
                     matches = [block for block in blocks if device in block.get("qdev", "").split("/") and "inserted" in block]
                     if len(matches) != 1:
                         raise Failure("QEMU has no device for %s. Shut down the VM to import it." % path)
-                    self.nodes[path] = matches[0]["inserted"]
+                    self.nodes[path], self.formats[path] = matches[0]["inserted"], format
+                self.inexact = self.find_inexact(disks)
+
+            def find_inexact(self, disks):
+                # Only QEMU knows the current metadata of an image. But with an I/O thread, QEMU before 9.0 can abort when an NBD client
+                # disconnects. The agent then reads the file, which can return stale data, so the cutover compares checksums.
+                images = [path for path in disks if disks[path][0] != "raw"]
+                is_unsafe = images and self.execute("query-iothreads") and self.execute("query-version")["qemu"]["major"] < 9
+                return images if is_unsafe else []
 
             def add_bitmaps(self):
                 self.change_bitmaps([
@@ -75,72 +112,62 @@ extension AgentScript {
                     for node in self.nodes.values() for name in {self.recording, self.frozen} - self.bitmaps(node)])
 
             @contextlib.contextmanager
-            def exports(self):
-                """Yields the export of each disk and its changed ranges. They are reported again unless the caller succeeds."""
-                names, actions = [node["node-name"] for node in self.nodes.values()], []
-                for name in names:
+            def changes(self):
+                """Yields the changed ranges of the disks. They are reported again unless the caller succeeds."""
+                paths, actions, changes = {node["node-name"]: path for path, node in self.nodes.items()}, [], {}
+                for name in paths:
                     actions.append(("merge", {"node": name, "target": self.frozen, "bitmaps": [self.recording]}))
                     actions.append(("clear", {"node": name, "name": self.recording}))
                 self.change_bitmaps(actions)
-                self.execute("nbd-server-start", addr={"type": "unix", "data": {"path": self.socket}})
+                nodes, output = {node["node-name"]: node for node in self.execute("query-named-block-nodes", flat=True)}, self.tag + "-changes"
+                for name, path in paths.items():
+                    if any(bitmap.get("name") == self.frozen and bitmap["count"] for bitmap in nodes[name]["dirty-bitmaps"]):
+                        image = self.add_image(output, path, is_log=False)
+                        self.execute("block-dirty-bitmap-merge", node=output, target=self.tag, bitmaps=[{"node": name, "name": self.frozen}])
+                        self.execute("blockdev-del", node_name=output)
+                        changes[path] = image.dirty_ranges(self.tag)
+                yield changes
+                self.change_bitmaps([("clear", {"node": name, "name": self.frozen}) for name in paths if paths[name] in changes])
+
+            @contextlib.contextmanager
+            def exports(self):
+                """Yields a reader for each disk."""
                 with contextlib.ExitStack() as stack:
                     stack.callback(self.stop_server)
-                    exports, changes = {}, {}
-                    for index, (path, name) in enumerate(zip(self.nodes, names)):
-                        self.execute("block-export-add", type="nbd", id="%s-%d" % (self.tag, index), node_name=name, bitmaps=[self.frozen])
-                        with Export(self.socket, name, self.frozen) as bitmap:
-                            changes[path] = bitmap.dirty_ranges()
-                        exports[path] = stack.enter_context(Export(self.socket, name))
-                    yield exports, changes
-                self.change_bitmaps([("clear", {"node": name, "name": self.frozen}) for name in names])
+                    exports = {}
+                    for index, (path, node) in enumerate(self.nodes.items()):
+                        if self.formats[path] == "raw" or path in self.inexact:
+                            exports[path] = stack.enter_context(open_disk(path, self.formats[path], is_shared=True))
+                            continue
+                        if not os.path.exists(self.socket):
+                            self.execute("nbd-server-start", addr={"type": "unix", "data": {"path": self.socket}})
+                        self.execute("block-export-add", type="nbd", id="%s-%d" % (self.tag, index), node_name=node["node-name"])
+                        exports[path] = stack.enter_context(Export(self.socket, node["node-name"]))
+                    yield exports
 
-            # The bitmaps above end with QEMU. A shutdown log is a qcow2 image with a persistent bitmap and without data. A copy-before-write
-            # job writes to it before the guest can change a cluster, and QEMU stores the bitmap only when it closes the image cleanly.
-
-            def log_options(self, path, file):
-                return {
-                    "driver": "qcow2", "backing": None, "file": {"driver": "file", "filename": file, "locking": "off"},
-                    "data-file": {"driver": "null-co", "size": self.nodes[path]["image"]["virtual-size"] + CLUSTER}}
-
-            def create_log(self, file, size):
-                remove(file)
-                log = open(file, "xb")
-                with tempfile.TemporaryDirectory(prefix="apus-") as directory:
-                    run("qemu-img", "create", "-f", "qcow2", "-o", "data_file=%s/data" % directory, directory + "/log", str(size))
-                    with open(directory + "/log", "rb") as template:
-                        log.write(template.read())
-                log.flush()
-                # Reserve all metadata, because a full file system would fail the writes of the guest.
-                os.posix_fallocate(log.fileno(), 0, size // CLUSTER * 9 + 4 * MIB)
-                owner = os.stat(self.directory)
-                os.fchown(log.fileno(), owner.st_uid, owner.st_gid)
-                if "security.selinux" in os.listxattr(self.directory):
-                    os.setxattr(log.fileno(), "security.selinux", os.getxattr(self.directory, "security.selinux"))
-                return log
+            def add_image(self, name, path, is_log):
+                file = os.path.join(self.directory, name)
+                try:
+                    image = BitmapImage(file, self.nodes[path]["image"]["virtual-size"], is_log)
+                    self.execute("blockdev-add", node_name=name, **image.options(file))
+                finally:
+                    remove(file)
+                self.execute("block-dirty-bitmap-add", node=name, name=self.tag, granularity=CLUSTER, persistent=True)
+                return image
 
             def start_logs(self):
+                """Records the writes until QEMU exits. A copy-before-write job marks each cluster in a log before the guest can change it."""
                 for index, (path, node) in enumerate(self.nodes.items()):
-                    name = "%s-log%d" % (self.tag, index)
-                    file = os.path.join(self.directory, name)
-                    try:
-                        log = self.create_log(file, node["image"]["virtual-size"])
-                        self.execute("blockdev-add", node_name=name, **self.log_options(path, file))
-                    finally:
-                        remove(file)
-                    self.execute("block-dirty-bitmap-add", node=name, name=self.tag, granularity=CLUSTER, persistent=True)
-                    self.execute("blockdev-backup", job_id=name, device=node["node-name"], target=name, sync="none")
-                    self.logs[path] = (name, log)
+                    if path not in self.inexact:
+                        name = "%s-log%d" % (self.tag, index)
+                        image = self.add_image(name, path, is_log=True)
+                        self.execute("blockdev-backup", job_id=name, device=node["node-name"], target=name, sync="none")
+                        self.logs[path] = (name, image)
 
             def check_logs(self):
                 """Discards a log whose job has ended early."""
                 jobs = self.jobs()
                 if any(name not in jobs for name, _ in self.logs.values()) and self.execute("query-status")["status"] != "shutdown":
                     self.logs = {}
-
-            def read_log(self, path):
-                """Returns the ranges that were written between start_logs and the exit of QEMU."""
-                file = "/proc/%d/fd/%d" % (os.getpid(), self.logs[path][1].fileno())
-                with open_image(["json:" + json.dumps(self.log_options(path, file))], self.tag) as bitmap:
-                    return bitmap.dirty_ranges()
         """#
 }
