@@ -25,6 +25,7 @@ struct ImportPlanner: Sendable {
         let machine = try convert(source.path, in: source.files, request)
         var plan = Plan(request.isWarm == true ? .warm : .cold, machine, request)
         plan.preview.sourceState = ImportSourceState(source.state)
+        if plan.kind == .warm { plan.preview.warnings += source.warnings }
         if machine.missingImages.isEmpty {
             let sizes = machine.images.compactMapValues { source.files.byteCount(of: $0) }
             plan.creation.definition = try MachineImages.fit(plan.creation.definition, to: sizes, on: node)
