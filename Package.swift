@@ -384,7 +384,7 @@ let package = Package(
         tests("MemoryRelayTests", ["MemoryRelay", "NodeIdentity", "SeededRandom", "UnixSockets"]),
         tests("CloudInitSeedTests", ["CloudInitSeed", "ClusterModel", subprocess]),
         tests("DiskImagesTests", ["Checksums", "DiskImages", "Executors", "Processes", "SeededRandom", subprocess]),
-        tests("SourceDisksTests", ["DiskImages", "Processes", "SeededRandom", "SourceDisks", "SourceHosts"]),
+        tests("SourceDisksTests", ["DiskImages", "Executors", "Lab", "Processes", "SeededRandom", "SourceDisks", "SourceHosts"]),
         tests("RecoveryPointsTests", ["DiskImages", "RecoveryPoints", "SeededRandom"]),
         tests("ResticTests", ["ClusterModel", "DiskImages", "NBDClient", "Restic", subprocess]),
         tests("QMPTests", ["QMP", "UnixSockets", nioCore, nioPosix, subprocess]),

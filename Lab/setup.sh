@@ -24,6 +24,7 @@ packages=(
   fence-agents ipmitool openipmi                 # switching a node off at its management board, and a simulator of one
   curl python3-aiosmtpd                          # mail for events, and a server that takes it
   openssh-client                                 # into cloud images
+  openssh-server libvirt-daemon-system libvirt-clients      # the source host of imports
   busybox-static cpio lz4                        # the guest
   syslinux syslinux-common syslinux-efi mtools dosfstools      # the guest's disk image
   gdisk openssl strace nftables faketime libnbd-bin         # tests read what we write with other people's programs
@@ -36,7 +37,7 @@ packages=(
 )
 case ${1:-} in
   '') ;;
-  bench) packages+=(libvirt-daemon-system libvirt-clients etcd-server etcd-client) ;;
+  bench) packages+=(etcd-server etcd-client) ;;
   browser) packages+=(chromium chromium-driver python3-pip nodejs node-typescript oathtool) ;;
   files) packages+=(guestfish libguestfs-xfs linux-image-amd64) ;;
   s3) packages+=(tinyproxy-bin) ;;
@@ -116,7 +117,11 @@ if [ ${#missing[@]} != 0 ] || [ $lists = 0 ]; then
   fi
   # Debian starts a tgtd of its own where there is systemd; the lab runs its own, and two must not share the default port.
   if [ -d /run/systemd/system ] && [[ " ${missing[*]} " == *" tgt "* ]]; then systemctl -q disable --now tgt || :; fi
-  # And looks for a management board at every boot, which fails where there is none.
+  # The source host of imports runs its own SSH server, so a newly installed one must not open this host to logins.
+  if [ -d /run/systemd/system ] && [[ " ${missing[*]} " == *" openssh-server "* ]]; then
+    systemctl -q disable --now ssh || die "cannot stop the newly installed SSH server"
+  fi
+  # Debian looks for a management board at every boot, which fails where there is none.
   if [ -d /run/systemd/system ] && [[ " ${missing[*]} " == *" openipmi "* ]]; then systemctl -q disable --now openipmi || :; fi
 fi
 if [ $fetched = 0 ]; then

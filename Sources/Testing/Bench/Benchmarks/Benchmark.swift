@@ -19,6 +19,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     case diskPath = "disk-4k"
     case thinDisk = "thin-disk"
     case backup = "backup-8G"
+    case warmImport = "warm-import-8G"
     case memoryStream = "memory-stream-4G"
     case commit = "commit-1k"
     case commitMany = "commit-64-writers"
@@ -56,7 +57,7 @@ enum Benchmark: String, CaseIterable, Sendable {
         switch self {
         case .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .liveAdapters, .devicePause, .guestLoad, .quick, .drain,
             .serviceMemory, .diskPath,
-            .thinDisk, .backup:
+            .thinDisk, .backup, .warmImport:
             .machines
         case .memoryStream: .stream
         case .commit, .commitMany: .commit
@@ -191,6 +192,7 @@ struct Bench: Sendable {
         case .serviceMemory: try await serviceMemory(benchmark)
         case .diskPath: try await diskPath(benchmark)
         case .thinDisk: try await thinDisk(benchmark)
+        case .warmImport: try await warmImport(benchmark)
         case .backup: try await backup(benchmark)
         default: throw BenchError("\(benchmark.rawValue) is not a VM benchmark.")
         }
