@@ -3,8 +3,6 @@ import VMDefinitions
 
 /// Selects the disk buses and adapter models that the guest most likely has drivers for.
 extension MachineDraft {
-    /// The chipset has two IDE channels with two devices each.
-    private static let ideDeviceCount = 4
     private static let sameAsSource = "as in the source"
     private static let requested = "as requested"
 
@@ -70,7 +68,7 @@ extension MachineDraft {
         // Only the boot disk justifies an older chipset.
         if index > 0, definition.machineType.hasPrefix("pc-q35-") { return "Q35 has no IDE controller" }
         let used = definition.ports(on: .ide).count + (definition.cloudInit == nil ? 0 : 1)
-        return used < ideDeviceCount ? nil : "the IDE controller is full"
+        return used < DefinitionRules.maximumIDEDevices ? nil : "the IDE controller is full"
     }
 
     private func model(for adapter: SourceAdapter, hasVirtioDisk: Bool) -> (AdapterModel, String) {
