@@ -63,7 +63,7 @@ struct HotAddTests {
         try await wait { $0.guest?.memory != nil && $0.guest?.unusedResources == nil }
 
         // New pages come from the module, which is the guest's highest zone.
-        _ = try await run("head -c 8000000 /dev/urandom >/data")
+        _ = try await run("cp /bin/busybox /data")
         let probe = "md5sum /data; grep MemTotal /proc/meminfo; cat /sys/devices/system/cpu/online"
         let expected = try await run(probe)
         try await vm.bring(to: ClusterStage.n2)
