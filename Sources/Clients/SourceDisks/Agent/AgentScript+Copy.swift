@@ -4,8 +4,8 @@ extension AgentScript {
         class Copy:
             """The stored state of an import, and the passes that update the node's disks.
 
-            A disk on the node differs from its source only in the `pending` ranges and in those that a bitmap has recorded. That holds while
-            the source has the same `basis`: one block node of one QEMU process, or one write stamp of a stopped VM.
+            A disk on the node differs from its source only in the `pending` ranges and in those that a bitmap has recorded. That holds
+            while the source has the same `basis`: one block node of one QEMU process, or one write stamp of a stopped VM.
             """
             def __init__(self, file, targets, is_blank):
                 self.file, self.is_blank, self.phase = file, is_blank, None

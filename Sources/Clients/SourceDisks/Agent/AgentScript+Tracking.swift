@@ -47,7 +47,8 @@ extension AgentScript {
                 reply = self.vm.monitor({"execute": command, "arguments": {key.replace("_", "-"): arguments[key] for key in arguments}})
                 if "error" in reply:
                     text = reply["error"]["desc"]
-                    raise Failure("QEMU rejected %s: %s." % (command, text), "busy" if re.search("already running|busy|in use", text) else "failed")
+                    cause = "busy" if re.search("already running|busy|in use", text) else "failed"
+                    raise Failure("QEMU rejected %s: %s." % (command, text), cause)
                 return reply["return"]
 
             def change_bitmaps(self, actions):
@@ -119,11 +120,13 @@ extension AgentScript {
                     actions.append(("merge", {"node": name, "target": self.frozen, "bitmaps": [self.recording]}))
                     actions.append(("clear", {"node": name, "name": self.recording}))
                 self.change_bitmaps(actions)
-                nodes, output = {node["node-name"]: node for node in self.execute("query-named-block-nodes", flat=True)}, self.tag + "-changes"
+                nodes = {node["node-name"]: node for node in self.execute("query-named-block-nodes", flat=True)}
+                output = self.tag + "-changes"
                 for name, path in paths.items():
                     if any(bitmap.get("name") == self.frozen and bitmap["count"] for bitmap in nodes[name]["dirty-bitmaps"]):
                         image = self.add_image(output, path, is_log=False)
-                        self.execute("block-dirty-bitmap-merge", node=output, target=self.tag, bitmaps=[{"node": name, "name": self.frozen}])
+                        source = {"node": name, "name": self.frozen}
+                        self.execute("block-dirty-bitmap-merge", node=output, target=self.tag, bitmaps=[source])
                         self.execute("blockdev-del", node_name=output)
                         changes[path] = image.dirty_ranges(self.tag)
                 yield changes
@@ -156,7 +159,7 @@ extension AgentScript {
                 return image
 
             def start_logs(self):
-                """Records the writes until QEMU exits. A copy-before-write job marks each cluster in a log before the guest can change it."""
+                """Records the writes until QEMU exits. A copy-before-write job marks each cluster before the guest can change it."""
                 for index, (path, node) in enumerate(self.nodes.items()):
                     if path not in self.inexact:
                         name = "%s-log%d" % (self.tag, index)
