@@ -1,3 +1,5 @@
+import ClusterModel
+
 extension Endpoints {
     /// `apus audit`.
     public static let auditLog = Endpoint<AuditQuery, AuditReport>(

@@ -1,3 +1,5 @@
+import ClusterModel
+
 extension Endpoints {
     /// `apus import key`. The first request creates the key.
     public static let importKey = Endpoint<NoContent, ImportKey>(

@@ -63,17 +63,3 @@ public struct DeployedVM: Hashable, Sendable, Codable {
         }
     }
 }
-
-extension IPNetwork {
-    /// Returns a later address of the same network; nil if the network ends before it.
-    public func address(after offset: Int) -> IPNetwork? {
-        var (sum, carry) = (bytes, offset)
-        for index in sum.indices.reversed() {
-            carry += Int(sum[index])
-            sum[index] = UInt8(truncatingIfNeeded: carry)
-            carry >>= 8
-        }
-        guard carry == 0, let next = IPNetwork(bytes: sum, length: length), contains(next) else { return nil }
-        return next
-    }
-}
