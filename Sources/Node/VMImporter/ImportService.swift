@@ -105,6 +105,12 @@ package actor ImportService: NodeComponent {
         if let other = state.machine(withID: definition.id) {
             problems = ["The VM \(other.name) has the UUID of the source. Check whether you have already imported it."]
         }
+        // The allocator identifies space by UUID, so it would treat the disks of that VM as free.
+        if let deleted = state.deletedMachines?.first(where: { $0.machine.definition.id == definition.id })?.machine.name {
+            problems.append(
+                "The deleted VM \(deleted) has the UUID of the source. Delete it permanently: "
+                    + "apus vm restore \(deleted) && apus vm delete \(deleted) --purge")
+        }
         if let volume = creation.volume, !state.volumes.values.contains(volume) {
             problems.append("There is no volume \(volume). See: apus disk list")
         }
