@@ -39,6 +39,8 @@ public struct ClusterStatusReport: Hashable, Sendable, Codable {
     public var failoverObstacles: [FailoverObstacle]?
     /// How much of its memory each host may promise to guests, in percent; nil from nodes of an older version.
     public var memoryPercent: Int?
+    /// The configuration level, which determines the available features; nil from a version below level 21.
+    public var configurationLevel: Int?
     /// The revision of the quorum settings.
     public var quorumRevision: Revision?
     /// The revision of the memory overcommit limit.

@@ -74,6 +74,7 @@ extension MembershipService {
                     isPresent: standing.members.contains(member.id), isCoordinator: state.coordinator == member.id,
                     machines: state.machines(ownedBy: member.id).count)
             }, witness: witness, index: state.appliedIndex)
+        report.configurationLevel = state.level ?? 1
         report.memoryPercent = state.memoryPercent ?? MemoryPromise.usual
         report.quorumRevision = state.revision(of: .quorum)
         report.memoryRevision = state.revision(of: .memory)

@@ -66,6 +66,25 @@ struct ImportMachine: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
+        var command = self
+        if !dryRun, diskBus == nil, adapterModel == nil, await supportsOnlyVirtio(client) {
+            Console.progress(
+                "The guest needs virtio drivers. Other devices require a cluster with configuration level \(ClusterState.hardwareLevel).\n")
+            (command.diskBus, command.adapterModel) = (.virtio, .virtio)
+        }
+        try await command.importVM(asking: client)
+    }
+
+    private func supportsOnlyVirtio(_ client: NodeClient) async -> Bool {
+        do {
+            return try await client.clusterStatus().configurationLevel ?? 0 < ClusterState.hardwareLevel
+        } catch {
+            // A node with a static node list refuses the request. The import itself reports other errors, after it has checked the source.
+            return error.code == .refused
+        }
+    }
+
+    private func importVM(asking client: NodeClient) async throws {
         let source = try SourceVM(file, access: .interactive)
         if try await runOnNode(from: source, asking: client) { return }
         if let source { return try await run(from: source, asking: client) }
