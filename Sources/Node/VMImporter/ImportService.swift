@@ -60,7 +60,7 @@ package actor ImportService: NodeComponent {
         try registry.requireCluster()
         let plan = try await tools.planner.plan(request)
         var preview = plan.preview
-        preview.problems += await conflicts(of: plan.creation, from: request.source)
+        preview.problems += await conflicts(of: plan, from: request.source)
         let facts = try await tools.machines.facts()
         let bridges = Set(preview.definition.interfaces.filter { $0.network == nil }.map(\.bridge))
         preview.warnings += bridges.subtracting(facts.bridges).sorted().map {
@@ -76,7 +76,7 @@ package actor ImportService: NodeComponent {
     }
 
     private func add(_ plan: ImportPlanner.Plan, _ request: ImportRequest) async throws -> ImportStatus {
-        let problems = await plan.preview.problems + conflicts(of: plan.creation, from: request.source)
+        let problems = await plan.preview.problems + conflicts(of: plan, from: request.source)
         guard problems.isEmpty else { throw error(.refused, problems.joined(separator: " ")) }
         var record = ImportRecord(
             request: request, creation: plan.creation, life: ImportLife(plan.kind), user: Requester.name ?? Requester.root)
@@ -91,7 +91,8 @@ package actor ImportService: NodeComponent {
     }
 
     /// Why the cluster cannot take the VM.
-    private func conflicts(of creation: CreateMachineRequest, from source: String) async -> [String] {
+    private func conflicts(of plan: ImportPlanner.Plan, from source: String) async -> [String] {
+        let creation = plan.creation
         let definition = creation.definition
         var duplicate = await statuses().first { !$0.phase.isFinal && ($0.name == definition.name || $0.source == source) }?.name
         for runner in runners where duplicate == nil {
@@ -105,8 +106,10 @@ package actor ImportService: NodeComponent {
         if let other = state.machine(withID: definition.id) {
             problems = ["The VM \(other.name) has the UUID of the source. Check whether you have already imported it."]
         }
-        // The allocator identifies space by UUID, so it would treat the disks of that VM as free.
-        if let deleted = state.deletedMachines?.first(where: { $0.machine.definition.id == definition.id })?.machine.name {
+        // The new VM would purge it. After a rollback, it has the only copy of the writes since the cutover.
+        if plan.kind == .warm,
+            let deleted = state.deletedMachines?.first(where: { $0.machine.definition.id == definition.id })?.machine.name
+        {
             problems.append(
                 "The deleted VM \(deleted) has the UUID of the source. Delete it permanently: "
                     + "apus vm restore \(deleted) && apus vm delete \(deleted) --purge")

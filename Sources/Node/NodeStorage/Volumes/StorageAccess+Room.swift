@@ -26,6 +26,8 @@ extension StorageAccess {
         }
         return try await untilNotTaken { [requests] in
             let volume = try await volume(labelled: request.volume, in: registry)
+            // Space is tracked by UUID, so a deleted VM with the same UUID would share blocks with the new VM.
+            try await discard(definition.id, in: registry)
             // A VM that replaces a purged one gets the same space, which limits fragmentation.
             await registry.awaitRelease(of: registry.state?.leasesOfFreedSpace(on: volume.disk.id) ?? [], within: .seconds(1))
             do {

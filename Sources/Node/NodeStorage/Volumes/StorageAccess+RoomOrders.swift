@@ -157,7 +157,7 @@ extension StorageAccess {
     // MARK: Deleted machines
 
     /// Takes back the room of a deleted machine for good. Safe to repeat.
-    private func discard(_ id: UUID, in registry: any MachineRegistry) async throws {
+    func discard(_ id: UUID, in registry: any MachineRegistry) async throws {
         func find(_ state: ClusterState?) -> DeletedMachine? { state?.deletedMachines?.first { $0.machine.definition.id == id } }
         guard let deleted = find(await registry.state) else { return }
         try await registry.settle(.discardMachine(id: id), requestedBy: nil) { state in
