@@ -296,7 +296,8 @@ let package = Package(
         library(
             "Node/NodeMonitoring",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DurableFiles", "Executors", "Membership", "NodeClient",
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles", "Executors", "Membership",
+                "NodeClient",
                 "NodeContext",
                 "NodeHost", "NodeStorage", "QEMU", "VMMigration", "VMRuntime", logging,
             ]),

@@ -1,5 +1,5 @@
 import ClusterAPI
-import Executors
+import Dispatch
 import Foundation
 import HTTPTypes
 import Hummingbird
@@ -17,15 +17,21 @@ extension Response {
             byteCount = try handle.seekToEnd()
             try handle.seek(toOffset: 0)
         } catch { throw APIError(.failed, "Cannot open the file for the download: \(error)") }
-        let calls = FileCalls(about: file.path)
         return Response(
             status: .ok, headers: [.contentType: BinaryContent.contentType, .contentDisposition: disposition(of: url.lastPathComponent)],
             body: ResponseBody(contentLength: Int(byteCount)) { writer in
-                while let chunk = try await calls.run({ try handle.read(upToCount: 1 << 20) }), !chunk.isEmpty {
+                while let chunk = try await Self.nextChunk(of: handle), !chunk.isEmpty {
                     try await writer.write(chunk.withUnsafeBytes { ByteBuffer(bytes: $0) })
                 }
                 try await writer.finish(nil)
             })
+    }
+
+    /// Reads outside the cooperative thread pool, because the call blocks.
+    private static func nextChunk(of handle: FileHandle) async throws -> Data? {
+        try await withCheckedThrowingContinuation { continuation in
+            DispatchQueue.global().async { continuation.resume(with: Result(catching: { try handle.read(upToCount: 1 << 20) })) }
+        }
     }
 
     /// RFC 6266. The name comes from a guest, so it can contain any character.

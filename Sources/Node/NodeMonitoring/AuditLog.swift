@@ -1,7 +1,7 @@
 import ClusterAPI
 import ClusterModel
+import DiskImages
 import Dispatch
-import Executors
 import Foundation
 import Logging
 

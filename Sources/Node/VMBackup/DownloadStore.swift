@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import DiskImages
 import Executors
 import Foundation
 import Logging
@@ -100,12 +101,13 @@ actor DownloadStore {
         let path = "\(root)/\(name)"
         let entries = try FileManager.default.contentsOfDirectory(atPath: path).map { "\(path)/\($0)" }
         // A symbolic link of the guest would point to a file of the host.
-        var facts = stat()
-        if entries.count == 1, lstat(entries[0], &facts) == 0, facts.st_mode & S_IFMT == S_IFREG { return entries[0] }
+        if entries.count == 1, try FileManager.default.attributesOfItem(atPath: entries[0])[.type] as? FileAttributeType == .typeRegular {
+            return entries[0]
+        }
         let archive = path + ".tar.gz"
         Job.current?.observe {
-            var written = stat()
-            return JobProgress(step: "Compressing the files", completedBytes: lstat(archive, &written) == 0 ? UInt64(written.st_size) : 0)
+            // The archive does not exist until tar has started.
+            JobProgress(step: "Compressing the files", completedBytes: try? FileHandle(forReadingAtPath: archive)?.seekToEnd())
         }
         let result = try await ChildProcess(
             "tar", ["-cf", archive, "-I", "gzip -1", "-C", root, name], environment: Program.systemEnvironment

@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import ClusterModel
 import NodeClient
+import ValidationReport
 
 struct AuditCommand: RemoteCommand {
     static let configuration = CommandConfiguration(
