@@ -84,6 +84,31 @@ struct ConfigurationTests {
         #expect(throws: NodeConfigurationError.self) { try NodeConfigurationFile.loadForService(path) }
     }
 
+    @Test("A setting without effect causes a warning, and the file still loads") func warnings() throws {
+        let file = FileManager.default.temporaryDirectory.appending(path: "apus-node-\(UUID()).yaml")
+        defer { try? FileManager.default.removeItem(at: file) }
+        let san = "san:\n  portal: a\n  target: b\n  initiator: c\n"
+        let unknown = "is an unknown key and is ignored."
+        let noCHAP = "is missing, so CHAP is disabled. Set both san.user and san.secretFile, or neither."
+        let cases: [String: [String]] = [
+            san: [],
+            "\(san)  user: u\n  secretFile: /s": [],
+            "console: {urls: {n1: \"https://n1/\"}}\nmachineIDs: 2100000000-2100065535": [],
+            "vhost_net: false": ["line 5: vhost_net: \(unknown) Did you mean vhostNet?"],
+            "console:\n  prot: 0": ["line 6: console.prot: \(unknown) Did you mean port?"],
+            "watchdog: {timeout: 20}": ["line 5: watchdog.timeout: \(unknown) Valid keys: device, seconds."],
+            "\(san)  secretFile: /s": ["san.user: \(noCHAP)"],
+            "\(san)  user: u\n  secretfile: /s": [
+                "line 10: san.secretfile: \(unknown) Did you mean secretFile?", "san.secretFile: \(noCHAP)",
+            ],
+        ]
+        for (lines, expected) in cases {
+            try Data((Self.good + lines).utf8).write(to: file)
+            let found = try NodeConfigurationFile.warnings(for: NodeConfigurationFile.load(file.path), at: file.path)
+            #expect(found == expected, "\(lines)")
+        }
+    }
+
     @Test("A byte-order mark is no mistake") func mark() throws {
         #expect(try Self.load(Data([0xef, 0xbb, 0xbf]) + Data(Self.good.utf8)) == nil)
     }

@@ -32,7 +32,7 @@ struct Apusd: AsyncParsableCommand {
     @Option(help: "The lowest severity to log.")
     var logLevel = LogLevel.info
 
-    @Flag(help: "Check the configuration file, report any errors, and exit.")
+    @Flag(help: "Check the configuration file, report errors and warnings, and exit.")
     var check = false
 
     func run() async throws {
@@ -45,6 +45,13 @@ struct Apusd: AsyncParsableCommand {
             (content, mistake) = try check ? (NodeConfigurationFile.load(config), nil) : NodeConfigurationFile.loadForService(config)
             if let mistake {
                 logger.error("ignoring invalid web console settings", metadata: ["reason": "\(mistake)"])
+            }
+            for warning in try NodeConfigurationFile.warnings(for: content, at: config) {
+                if check {
+                    FileHandle.standardError.write(Data("apusd: warning: \(config): \(warning)\n".utf8))
+                } else {
+                    logger.warning("ignoring a setting", metadata: ["file": "\(config)", "reason": "\(warning)"])
+                }
             }
             // Before anything is started anew that serves machines.
             if content.san != nil { try ISCSILibrary.check() }

@@ -122,6 +122,58 @@ public enum NodeConfigurationFile {
     }
 }
 
+extension NodeConfigurationFile {
+    /// Describes the settings that have no effect. They are not errors, because earlier releases accepted them.
+    ///
+    /// - Parameter content: The result of loading the file at `path`.
+    public static func warnings(for content: Content, at path: String) throws -> [String] {
+        guard let root = try Yams.compose(yaml: text(at: path)) else { return [] }
+        var warnings: [String]
+        switch content {
+        case .fixed(let configuration): warnings = unknownKeys(in: root, decoded: configuration, prefix: "")
+        case .local(let settings): warnings = unknownKeys(in: root, decoded: settings, prefix: "")
+        }
+        if let san = content.san, (san.user == nil) != (san.secretFile == nil) {
+            let missing = san.user == nil ? "user" : "secretFile"
+            warnings.append("san.\(missing): is missing, so CHAP is disabled. Set both san.user and san.secretFile, or neither.")
+        }
+        return warnings
+    }
+
+    /// The valid keys are the stored properties of the decoded value, so a new setting needs no change here.
+    private static func unknownKeys(in node: Yams.Node, decoded value: Any, prefix: String) -> [String] {
+        let mirror = Mirror(reflecting: value)
+        if mirror.displayStyle == .optional {
+            return mirror.children.flatMap { unknownKeys(in: node, decoded: $0.value, prefix: prefix) }
+        }
+        if let items = node.sequence {
+            return zip(items, mirror.children).flatMap { item, child in unknownKeys(in: item, decoded: child.value, prefix: prefix) }
+        }
+        guard mirror.displayStyle == .struct, let mapping = node.mapping else { return [] }
+        var warnings: [String] = []
+        for (key, child) in mapping {
+            guard let name = key.string, name != "<<" else { continue }
+            if let property = mirror.children.first(where: { $0.label == name }) {
+                warnings += unknownKeys(in: child, decoded: property.value, prefix: prefix + name + ".")
+            } else {
+                let line = key.mark.map { "line \($0.line): " } ?? ""
+                let advice = suggestion(for: name, among: mirror.children.compactMap { $0.label })
+                warnings.append("\(line)\(prefix)\(name): is an unknown key and is ignored. \(advice)")
+            }
+        }
+        return warnings
+    }
+
+    /// Names the nearest key, or all keys if none is similar.
+    private static func suggestion(for name: String, among keys: [String]) -> String {
+        func distance(_ key: String) -> Int { key.lowercased().difference(from: name.lowercased()).count }
+        if let nearest = keys.min(by: { distance($0) < distance($1) }), distance(nearest) <= max(2, nearest.count / 2) {
+            return "Did you mean \(nearest)?"
+        }
+        return "Valid keys: \(keys.joined(separator: ", "))."
+    }
+}
+
 public struct NodeConfigurationError: Error, CustomStringConvertible {
     public var file: String
     public var problem: String
