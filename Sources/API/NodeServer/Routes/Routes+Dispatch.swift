@@ -4,6 +4,7 @@ import Hummingbird
 import HummingbirdCore
 import Logging
 import NIOCore
+import Synchronization
 
 /// Decodes requests, runs their handlers and encodes the replies, as the endpoint declarations specify.
 extension Routes {
