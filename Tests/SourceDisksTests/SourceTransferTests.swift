@@ -29,6 +29,8 @@ struct SourceTransferTests {
             try await stage.checkCutover(start: "virsh start web --paused", stop: "virsh destroy --graceful web") {
                 try await host.run("virsh dumpxml --inactive web; virsh list --all --autostart --name")
             }
+            let domainID = try await host.run("virsh domid web")
+            await expect(.failed) { _ = try await SourceVM(host: stage.vm.host, name: domainID).describeGuestDisks() }
             try handle.close()
         }
     }
@@ -72,6 +74,21 @@ struct SourceTransferTests {
             await expect(.authentication) { try await stage.sync() }
             try await host.run(": >known_hosts")
             await expect(.hostKey) { try await stage.sync() }
+        }
+    }
+
+    @Test("a canceled cutover does not lock the source later") func canceledCutover() async throws {
+        try await LabSourceHost.with(.proxmox) { host in
+            let stage = try await Stage(host)
+            let original = try await host.run("touch /run/hold; cat /etc/pve/*/* | sort")
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask { _ = try await stage.transfer.cutOver(to: stage.targets, shutdownTimeout: .zero, force: false) { _ in } }
+                try await host.run("until [ -e /run/held ]; do sleep 0.1; done")
+                group.cancelAll()
+            }
+            try await stage.transfer.abortCutover()
+            let restored = try await host.run("rm /run/hold; flock state/apus-import/*/lock true; cat /etc/pve/*/* | sort")
+            #expect(restored == original)
         }
     }
 

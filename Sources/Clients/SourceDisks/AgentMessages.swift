@@ -3,7 +3,7 @@ import SourceHosts
 
 /// The first line of JSON that the node sends to the agent.
 struct AgentRequest: Encodable, Sendable {
-    enum Command: String, Encodable { case sizes, sync, cutOver, cleanUp, unlock, unlockAndStart }
+    enum Command: String, Encodable { case sizes, sync, cutOver, cleanUp, unlock }
 
     struct Target: Encodable {
         var path: String
@@ -28,7 +28,7 @@ enum AgentMessage: Decodable, Sendable {
     case checksums(disk: Int, offset: UInt64, count: UInt64)
     /// The node replies when all writes are durable.
     case flush(disk: Int)
-    /// The node replies immediately. The agent stops the VM only after that.
+    /// The node replies immediately. The agent locks or stops the VM only after that.
     case confirm
     case progress(phase: SourceTransfer.Progress.Phase, done: UInt64, total: UInt64)
     case poweredOff

@@ -55,7 +55,7 @@ public struct SourceTransfer: Sendable {
 
     /// Locks the source VM against starts, shuts it down and completes the copies.
     ///
-    /// The VM stays locked after an error. Repeat the call, or use `SourceVM.unlock(start:)`.
+    /// The VM stays locked after an error. Repeat the call, or use ``abortCutover()``.
     ///
     /// - Parameter force: Whether to power off the VM after the timeout, instead of throwing an error.
     public func cutOver(
@@ -65,6 +65,11 @@ public struct SourceTransfer: Sendable {
         let request = AgentRequest(
             command: .cutOver, vm: vm.name, id: id, isBlank: isBlank, shutdownSeconds: shutdownTimeout.components.seconds, force: force)
         return try await transfer(request, to: targets, progress: progress)
+    }
+
+    /// Stops a cutover that still runs on the source host, and then unlocks the source VM. It is safe to repeat.
+    public func abortCutover() async throws {
+        try await vm.runAgent(AgentRequest(command: .unlock, vm: vm.name, id: id)) { _, _ in }
     }
 
     /// Removes the change tracking and the state from the source host, but not the lock. It is safe to repeat.

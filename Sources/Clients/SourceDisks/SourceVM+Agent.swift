@@ -25,11 +25,11 @@ extension SourceVM {
         return found
     }
 
-    /// Removes the lock of a cutover, and restores the autostart and HA settings. It is safe to repeat.
+    /// Removes the lock of a completed cutover, and restores the autostart and HA settings. It is safe to repeat.
     ///
     /// - Precondition: The imported VM does not run and cannot start. The HA manager of Proxmox VE may start the source immediately.
-    public func unlock(start: Bool = false) async throws {
-        try await runAgent(AgentRequest(command: start ? .unlockAndStart : .unlock, vm: name)) { _, _ in }
+    public func unlock() async throws {
+        try await runAgent(AgentRequest(command: .unlock, vm: name)) { _, _ in }
     }
 
     /// Runs one command of the agent, and passes its messages to `handle`.

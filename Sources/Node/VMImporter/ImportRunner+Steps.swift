@@ -27,7 +27,7 @@ extension ImportRunner {
             if record.life.kind == .file { _ = try await tools.machines.createMachine(record.creation) } else { try await target.reserve() }
         case .sync: return try await sync()
         case .cutOver: return try await cutOver()
-        case .abortCutover: if record.life.mayBeLocked { try await source.unlock() }
+        case .abortCutover: if record.life.mayBeLocked { try await transfer.abortCutover() }
         case .activate: try await activate()
         case .finish:
             job.report(JobProgress(step: "Cleaning up"))
@@ -144,7 +144,7 @@ extension ImportRunner {
         try await target.discard()
         if record.life.mayBeLocked {
             let other = try await otherCopy()
-            if other == nil { try await source.unlock() }
+            if other == nil { try await transfer.abortCutover() }
             let warning =
                 other.map { "The source VM stays locked, because \($0) is a copy of it." }
                 ?? "The cutover may have shut down the source VM. Start it on its host."

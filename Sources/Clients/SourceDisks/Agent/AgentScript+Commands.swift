@@ -78,6 +78,8 @@ extension AgentScript {
                 return False
 
             def cut_over(self, seconds, force):
+                # A delayed request must not lock the VM after its cancellation.
+                confirm()
                 set_lock(self.vm, True)
                 process = self.vm.process()
                 if process:
@@ -104,9 +106,13 @@ extension AgentScript {
                 with tempfile.TemporaryFile() as errors:
                     request = subprocess.Popen(
                         self.vm.shutdown_command(seconds), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=errors)
-                    if self.wait_for_exit(tracker, seconds):
-                        return
-                    request.terminate()
+                    try:
+                        if self.wait_for_exit(tracker, seconds):
+                            return
+                    finally:
+                        # A waiting `qm shutdown` blocks the commands that unlock or stop the VM.
+                        if tracker.is_running():
+                            request.terminate()
                     if force:
                         confirm()
                         self.vm.power_off()
@@ -190,12 +196,10 @@ extension AgentScript {
             command, name = request["command"], request["vm"]
             if command == "sizes":
                 return report_sizes(find_vm(name))
-            if command in ("unlock", "unlockAndStart"):
-                vm = find_vm(name)
-                set_lock(vm, False)
-                if command == "unlockAndStart" and not vm.is_active():
-                    vm.start()
-                return None
+            if command == "unlock":
+                if "id" in request:
+                    take_over(os.path.join(STATE, request["id"]))
+                return set_lock(find_vm(name), False)
             directory, tag = os.path.join(STATE, request["id"]), "apus-" + request["id"][-12:].lower()
             take_over(directory)
             if command == "cleanUp":

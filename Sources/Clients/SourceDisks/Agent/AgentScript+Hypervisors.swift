@@ -15,6 +15,9 @@ extension AgentScript {
                 except Failure as error:
                     raise Failure(str(error), "notFound" if "failed to get domain" in str(error) else "busy")
                 self.id, self.name = root.findtext("uuid", name), root.findtext("name")
+                # virsh prefers a domain ID to a name. The ID is lost at the shutdown, and can later belong to another VM.
+                if name != self.name and re.fullmatch(r"\d{1,10}", name):
+                    raise Failure("%s is the temporary ID of the VM %s. Specify a VM by its name or UUID." % (name, self.name))
 
             def virsh(self, command, *arguments, **options):
                 return run("virsh", command, "--domain", self.id, *arguments, **options)
@@ -92,9 +95,6 @@ extension AgentScript {
 
             def power_off(self):
                 self.virsh("destroy")
-
-            def start(self):
-                self.virsh("start")
 
         class Proxmox:
             """A Proxmox VE VM."""
@@ -188,9 +188,6 @@ extension AgentScript {
 
             def power_off(self):
                 run("qm", "stop", self.id, "--skiplock", "1", "--keepActive", "1")
-
-            def start(self):
-                run("qm", "start", self.id)
 
         def find_vm(name):
             return Proxmox(name) if os.path.isdir(Proxmox.CONFIGURATIONS) else Libvirt(name)
