@@ -23,6 +23,10 @@ struct ImportPlanner: Sendable {
         try await access.publicKey()
         let source = try await vm.describeGuestDisks()
         let machine = try convert(source.path, in: source.files, request)
+        // A transfer has one target for each source path, so the second disk would stay empty.
+        guard Set(machine.images.values).count == machine.images.count else {
+            throw APIError(.refused, "Two disks of \(vm.name) use the same image. Detach one of them on the source host.", node: node)
+        }
         var plan = Plan(request.isWarm == true ? .warm : .cold, machine, request)
         plan.preview.sourceState = ImportSourceState(source.state)
         if plan.kind == .warm { plan.preview.warnings += source.warnings }

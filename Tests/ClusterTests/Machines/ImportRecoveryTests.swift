@@ -41,6 +41,8 @@ struct ImportRecoveryTests {
     @Test("a deletion, a cancellation and a node failure remove the VM and leave the source usable", .timeLimit(.minutes(10)))
     func cleanup() async throws {
         try await withReadyImport { shell, host in
+            try await host.run("truncate -s 1M b.raw; define-vm twice b.raw b.raw")
+            try await shell.refuse("apus vm import \(host.address)/twice --yes --detach", with: "use the same image")
             for command in ["vm delete web --yes", "import cutover web --yes --detach; sleep 3; apus import cancel web --yes"] {
                 try await shell.run("apus \(command)", on: 1)
                 try await shell.refuse("apus import wait web", with: "was canceled")
