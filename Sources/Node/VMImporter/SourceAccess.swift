@@ -41,7 +41,8 @@ struct SourceAccess: Sendable {
     }
 
     private func keygen(_ arguments: [String]) async throws -> String {
-        let result = try await ChildProcess("ssh-keygen", arguments).run(output: .collected(limit: 64 << 10))
+        let result = try await Program(["ssh-keygen"] + arguments, timeout: .seconds(30)).run()
+        if result.isMissing { throw APIError(.refused, "\(node) has no SSH client. Install the package openssh-client.", node: node) }
         guard result.isSuccess else { throw APIError(.failed, "Cannot use the SSH key \(identityFile): \(result.errors)", node: node) }
         return result.output.trimmingCharacters(in: .whitespacesAndNewlines)
     }
