@@ -14,7 +14,8 @@ extension Bench {
             var (cutovers, coldImports): ([Double], [Double]) = ([], [])
             for number in 1...(runs + 4) / 5 {
                 let cold = try await timed { try await run("vm import \(host.address)/source --name cold\(number) --yes") }
-                try await client.deleteMachine(try VMName("cold\(number)"))
+                // A deleted VM keeps the UUID of the source, which would prevent the next import.
+                try await run("vm delete cold\(number) --purge --yes")
 
                 let name = try VMName("warm\(number)")
                 try await host.startWriter("source")
@@ -24,6 +25,7 @@ extension Bench {
                     throw BenchError("The import of \(name) reports no cutover time.")
                 }
                 _ = try await client.stopMachine(name, force: true)
+                try await run("vm delete \(name) --purge --yes")
                 try await run("import rollback \(name) --yes")
 
                 cutovers.append(cutover)
