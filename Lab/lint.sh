@@ -21,11 +21,18 @@ shell_scripts() {
       print substr($_, 2), "\n" if /\.sh$/ || $start =~ /\A#!.*\b(ba|da)?sh\b/ }' {} +
 }
 
+# Prints the Python program that imports run on a source host, from its Swift string literals.
+import_agent() {
+  sed -n '/#"""$/,/"""#$/{/#"""$/d; /"""#$/d; s/^        //; p}' \
+    Sources/Clients/SourceDisks/Agent/AgentScript+{Support,NBD,Hypervisors,Tracking,Copy,Commands}.swift
+}
+
 status=0
 "${SWIFT:-swift}" format lint --strict --parallel --recursive Package.swift Sources Tests || status=1
 Lab/check-tuples.sh || status=1
 Lab/check-extensions.sh || status=1
 tsc -p Web || status=1
+import_agent | flake8 --max-line-length 140 --extend-ignore E302,E305,E401 --show-source --stdin-display-name AgentScript - || status=1
 (cd Ansible && flake8 .) || status=1
 (cd Ansible && mypy --no-error-summary .) || status=1
 scripts=$(shell_scripts) || status=1
