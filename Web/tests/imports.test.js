@@ -5,7 +5,7 @@ import { emptyImportForm, importProblems, importRequest, sourceNetworks, withMat
 // The modules below expect these browser globals.
 Object.assign(globalThis, { React: {}, addEventListener: () => {} })
 const { importActions } = await import('../actions/imports.js')
-const { importCondition } = await import('../words/imports.js')
+const { importCondition, inImportWizard } = await import('../words/imports.js')
 
 const entry = (label, name, networks = []) =>
   ({ label, source: `/${label}`, preview: { definition: { name }, networks: networks.map(name => ({ name })), problems: [] } })
@@ -57,4 +57,15 @@ test('An action is available only if it applies to every selected import', () =>
 test('An import with an error or an unknown phase is not shown as healthy', () => {
   const statuses = [{ phase: 'ready' }, { phase: 'ready', problem: 'Timeout.' }, { phase: 'failed', problem: 'Full.' }, { phase: 'new' }]
   assert.deepEqual(statuses.map(status => importCondition(status).tone), ['good', 'warning', 'bad', 'unknown'])
+})
+
+test('messages refer to the console instead of commands and options', () => {
+  for (const [message, expected] of [
+    ['See: apus import show web-1', 'See the Imports page.'],
+    ['Use a warm import (--warm).', 'Use a warm import.'],
+    ['Specify the size: --memory 4GiB', 'Specify the size in the "Memory" field.'],
+    ['Specify its path: --disk vda=PATH', 'Specify its path on the command line: apus vm import SOURCE --disk vda=PATH'],
+    ['Start it with: apus vm start web', 'Start it with the "Start" action.'],
+    ['Run: grub-install --force-extra-removable', 'Run: grub-install --force-extra-removable'],
+  ]) assert.equal(inImportWizard(message), expected)
 })

@@ -1,6 +1,7 @@
 import { h, together } from '../parts/element.js'
 import { ComplaintList } from '../parts/lists.js'
 import { linkLabel } from '../state/adapters.js'
+import { inImportWizard } from '../words/imports.js'
 import { bytes, counted, listed, mebibytes } from '../words/numbers.js'
 
 /**
@@ -9,7 +10,7 @@ import { bytes, counted, listed, mebibytes } from '../words/numbers.js'
  */
 export function ImportPlan({ entry: { label, preview }, problems }) {
   /** @param {'bad' | 'warning'} tone @param {string[]} messages */
-  const itemsOf = (tone, messages) => messages.map(what => ({ tone, what }))
+  const itemsOf = (tone, messages) => messages.map(text => ({ tone, what: inImportWizard(text) }))
   const items = [...itemsOf('bad', problems), ...itemsOf('warning', preview?.warnings ?? [])]
   return together(
     h('h3', h('bdi', label)),
@@ -25,5 +26,5 @@ function Summary({ preview: { definition, networks, hardware } }) {
     h('dt', 'Hardware'), h('dd', `${counted(vcpus, 'vCPU')}, ${mebibytes(memoryMiB)}, ${Object.keys(firmware)[0].toUpperCase()}`),
     h('dt', 'Disks'), h('dd', listed(disks.map(disk => `${disk.name} (${disk.byteCount ? bytes(disk.byteCount) : 'size of its image'})`)) || 'None'),
     h('dt', 'Networks'), h('dd', listed(networks.map(({ name, bridge }) => `${name || 'Unnamed network'} to ${linkLabel(bridge)}`)) || 'None'),
-    hardware.length > 0 && together(h('dt', 'Devices'), h('dd', hardware.map((reason, index) => h('p', { key: index }, reason)))))
+    hardware.length > 0 && together(h('dt', 'Devices'), h('dd', hardware.map((reason, index) => h('p', { key: index }, inImportWizard(reason))))))
 }

@@ -4,6 +4,7 @@ import { linkLabel } from '../state/adapters.js'
 import { sourceNetworks } from '../state/import-form.js'
 import { useCluster } from '../state/store.js'
 import { busLabels, modelLabels } from '../words/device-models.js'
+import { inImportWizard } from '../words/imports.js'
 import { nameProblem } from './machine-hardware.js'
 import { VolumeField } from './volume-field.js'
 import { Problem } from './wizard.js'
@@ -44,7 +45,7 @@ function VMSettings({ entry: { label, preview, error }, overrides, set }) {
     h(ChoiceField, { label, value: overrides[key] ?? '', set: value => set({ [key]: value }), options: [['', 'Automatic'], ...options] })
   return together(
     h('h3', h('bdi', label)),
-    h(Problem, { text: error }),
+    h(Problem, { text: error && inImportWizard(error) }),
     h('div.fields', { role: 'group', 'aria-label': label },
       h(TextField, { label: 'Name', hint: problem, value: name, set: name => set({ name }), attributes: { 'aria-invalid': Boolean(problem) } }),
       h(TextField, {

@@ -1,3 +1,4 @@
+import { inConsole, replaceEach } from './commands.js'
 import { bad, good, moving, stopped, unknown, warning } from './conditions.js'
 
 /** @type {Record<ImportStatus['phase'], Condition>} */
@@ -27,3 +28,20 @@ export function importCondition({ phase, problem }) {
  * @param {string} source
  */
 export const sourceLabel = source => source.startsWith('/') ? source.slice(source.lastIndexOf('/') + 1) : source
+
+/**
+ * The options of `apus vm import` and their fields in the wizard. Only the CLI has `--disk`.
+ * @type {[RegExp, string][]}
+ */
+const fields = [
+  [/: --memory \w+/g, ' in the "Memory" field.'],
+  [/: --name \w+/g, ' in the "Name" field.'],
+  [/ with --bridge\./g, ' in the network mapping.'],
+  [/: --disk /g, ' on the command line: apus vm import SOURCE --disk '],
+]
+
+/**
+ * Adapts a message of an import plan to the wizard.
+ * @param {string} text
+ */
+export const inImportWizard = text => replaceEach(inConsole(text), fields)
