@@ -53,6 +53,10 @@ struct InPlaceRestoreTests {
             for name in ["web", "old"] { try await shell.compare(name, with: "web") }
             #expect(try await client.machines().count == 3)
             #expect(try await shell.run("apus audit root n2").contains("Restoring web in place"))
+
+            try await shell.run("apus vm set web template=yes; apus backup restore web --in-place --yes --id \(first)")
+            try await shell.refuse("apus vm start web", with: "is a template")
+            try await shell.compare("web", with: "first")
         }
     }
 }

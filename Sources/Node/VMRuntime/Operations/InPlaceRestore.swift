@@ -33,6 +33,8 @@ struct InPlaceRestore: Sendable {
         let text = try await backup.repository.definition(in: backup.backup)
         var definition = try VMDefinitionFile.parse(text, fileName: "The definition in the backup")
         (definition.name, definition.id) = (name, current.definition.id)
+        // The backup can be older than the conversion to a template.
+        definition.isTemplate = current.definition.isTemplate ?? definition.isTemplate
         try DefinitionRules.check(definition)
         let disk = current.definition.disks.first.flatMap { current.extents[$0.name]?.disk } ?? current.ownershipSlot.disk
         volume = request.volume ?? (state.disks[disk]?.isDraining == true ? nil : state.volumes[disk])
@@ -113,6 +115,7 @@ struct InPlaceRestore: Sendable {
     private func exchangeDisks(of vm: isolated some VMHandle, with staging: VMDefinition) async throws {
         var restored = staging
         (restored.name, restored.id, restored.cloudInit) = (name, definition.id, definition.cloudInit)
+        restored.isTemplate = definition.isTemplate
         // Tags grant access and select backup plans, so a restore must not roll them back.
         restored.tags = vm.stored.machine.definition.tags
         for (index, adapter) in zip(restored.interfaces.indices, definition.interfaces) {
