@@ -67,6 +67,16 @@ struct PlanTests {
         }
     }
 
+    @Test("A copy of a SATA template gets virtio disks only on request")
+    func templateBus() throws {
+        let cluster = try ModelCluster("{name: base, memory: 1G, template: true, disks: [{name: a, size: 8M, bus: sata}]}")
+        let problems: [String] = ["", ", bus: sata", ", bus: virtio"].map {
+            cluster.problems("{name: db, memory: 1G, from: base, disks: [{name: a\($0)}]}").joined()
+        }
+        #expect(problems[0].contains("uses sata"))
+        #expect(problems[1...].joined().isEmpty)
+    }
+
     @Test("Every field is idempotent and survives an export, and no output contains a secret")
     func everyField() throws {
         var cluster = try ModelCluster()

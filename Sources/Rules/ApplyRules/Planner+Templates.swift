@@ -33,6 +33,11 @@ extension Planner {
                 if disk.byteCount == 0 { reject(source, field + ".size", "is missing. Specify a size such as 20 GiB.") }
                 continue
             }
+            // An inherited bus would change to virtio at the next run.
+            if let bus = original.bus, !source.has(field + ".bus") {
+                let remedy = "Specify bus: \(bus.rawValue), or bus: virtio if the guest has the driver."
+                reject(source, field + ".bus", "is missing, and the template \(name) uses \(bus.rawValue). " + remedy)
+            }
             if !source.has(field + ".thin") { new.disks[index].isThin = original.isThin }
             if disk.byteCount == 0 {
                 new.disks[index].byteCount = original.byteCount
