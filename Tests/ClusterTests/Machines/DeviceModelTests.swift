@@ -13,7 +13,7 @@ struct DeviceModelTests {
     private let name = VMName(unchecked: "db")
 
     @Test(
-        "A guest is limited, backed up, paused by an I/O error, migrated and saved",
+        "A guest is limited, backed up, paused by an I/O error, migrated, moved to another volume and saved",
         arguments: zip([DiskBus.virtioSCSI, .sata, .pvscsi, .ide], [AdapterModel.virtio, .e1000e, .vmxnet3, .e1000]))
     func operations(bus: DiskBus, model: AdapterModel) async throws {
         let folder = "/tmp/apus-devices-\(UUID().uuidString.prefix(8))"
@@ -31,6 +31,9 @@ struct DeviceModelTests {
             if bus == .pvscsi { try await verifyRejectedMigration(in: shell) } else { try await failWrites(in: shell) }
             try await shell.run("apus vm migrate db --to n2")
             last = try await verifyGuest(beyond: last, in: shell)
+            try await verifySeed(on: bus.isVirtio ? "/dev/vda" : "/dev/sr0", in: shell)
+            try await moveDisks(in: shell)
+            last = try await verifyGuest(beyond: last, in: shell)
             #expect(try await shell.lab.nodes[1].activeLimits(of: name) == [#""iops": 200"#])
 
             try await shell.run("apus vm set db disk.data=none network.wan=none; apus vm save db; apus vm start db")
@@ -46,10 +49,11 @@ struct DeviceModelTests {
         let firmware = try await guest.directBoot(options: ["apus.journal=40:/dev/sda:0:\(Self.journalByteCount)"])
         var adapter = VMInterface(name: "lan", mac: try #require(MACAddress("52:54:00:00:01:0a")), bridge: "br0")
         adapter.model = model
-        let definition = VMDefinition(
+        var definition = VMDefinition(
             name: name, id: UUID(), memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem",
             machineType: bus == .ide ? "pc-i440fx-7.2" : "pc-q35-7.2",
             firmware: firmware, disks: [VMDisk(name: "root", byteCount: 8 << 20, bus: bus)], interfaces: [adapter])
+        definition.cloudInit = CloudInit()
         _ = try await shell.client.createMachine(CreateMachineRequest(definition: definition))
         try await shell.run("apus vm start db --on n1")
         try await GuestConsole(shell.lab.nodes[0].folder(of: name) + "/serial.log").wait(for: "JOURNAL starts", seconds: 180)
@@ -71,6 +75,31 @@ struct DeviceModelTests {
         }
         try #require(writes)
         return try #require(records.last)
+    }
+
+    /// Requires that the guest on n2 reads its cloud-init instance ID from a device.
+    private func verifySeed(on device: String, in shell: ShellLab) async throws {
+        let script = #"""
+            my $console = IO::Socket::UNIX->new("/run/apus/machines/db/serial.sock") or die "console: $!";
+            print $console "\n$ARGV[0]\n";
+            while (<$console>) { exit 0 if /instance-id: $ARGV[1]/i }
+            die "The console was closed.";
+            """#
+        let id = try await shell.client.machine(name).machine.definition.id.uuidString
+        let command = "strings \(device) | grep instance-id"
+        let result = try await shell.lab.nodes[1].exec(["perl", "-MIO::Socket::UNIX", "-e", script, command, id], seconds: 90)
+        try #require(result.isSuccess, "\(result)")
+    }
+
+    private func moveDisks(in shell: ShellLab) async throws {
+        try await shell.lab.makeVolume(lun: 3, label: "csv2")
+        try await shell.run("apus vm move-disks db csv2", on: 1)
+        let target = try await shell.lab.diskID(lun: 3)
+        let isMoved = try await eventually(within: 60, every: 200) {
+            let machine = try await shell.client.machine(name).machine
+            return machine.moves == nil && machine.extents["root"]?.disk == target
+        }
+        try #require(isMoved)
     }
 
     /// Fails a write after the preflight check, so that only the check at the switchover keeps QEMU from crashing.

@@ -54,6 +54,34 @@ struct SiteReplicationTests {
         }
     }
 
+    @Test("An emulated disk is replicated consistently across a hot-add", .timeLimit(.minutes(20)), arguments: [DiskBus.sata, .pvscsi])
+    func emulatedDisk(bus: DiskBus) async throws {
+        try await TwoSites.run { sites in
+            let (hq, dr) = (sites.hq, sites.dr)
+            // The second disk uses virtio, because Linux names two SCSI disks in any order.
+            let option = SiteJournal.kernelOption.replacing("/dev/vda,/dev/vdb", with: "/dev/sda,/dev/vda")
+            let firmware = try await LabGuest.build(hq.lab.tools, drivers: .all).directBoot(options: [option])
+            let guest = try await sites.guest(1) { definition in
+                definition.firmware = firmware
+                definition.disks[0].bus = bus
+                definition.maxMemoryMiB = 512
+            }
+            try await guest.replicate(every: "1h")
+            for size in [384, 512] {
+                try await hq.apus("vm set web1 memory=\(size)MiB")
+                let written = try await guest.waitForWrites(at: hq)
+                try await hq.apus("replica sync web1")
+                #expect(try await guest.verifyDisks(at: dr).last >= written)
+            }
+            let replica = try #require(await dr.status(of: guest.name)).machine.definition
+            #expect(replica.disks[0].bus == bus)
+            #expect(replica.memoryModulesMiB == [128, 128])
+            try await hq.apus("vm stop web1")
+            try await hq.apus("replica sync web1")
+            try await guest.expectEqualContent(of: "root")
+        }
+    }
+
     @Test("A slow transfer blocks no operation, and an offline revert is replicated", .timeLimit(.minutes(15)))
     func operations() async throws {
         try await TwoSites.run { sites in
