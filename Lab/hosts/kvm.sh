@@ -10,6 +10,7 @@
 #   no-kvm     breaks KVM on the other node, which must reject the VM, and must recover without a restart
 #   failover   cuts the power of its node, verifies the guest's disk journal, and stops the VM
 #   queues     migrates a second guest, which has two vCPUs and two network queues, live and quickly
+#   hot-add    adds a vCPU and memory to a third guest, and migrates it live while it verifies that memory
 #   lab        powers the cluster off, and runs the demo of apus-lab on the host n3
 #
 # Without steps it runs all of them, and then removes the hosts unless KEEP=1 is set. With steps it keeps the hosts, so you can repeat a step.
@@ -21,7 +22,7 @@
 export APUS_HOSTS_MEMORY=${APUS_HOSTS_MEMORY:-2560}
 # Outside the hosts' directory, so that captures outlive the hosts.
 captures=/var/tmp/apus-hosts-captures
-all_steps=(cluster boot live quick restart backup no-kvm failover queues lab)
+all_steps=(cluster boot live quick restart backup no-kvm failover queues hot-add lab)
 
 # create_vm VM NUMBER QUEUES - creates a VM that boots the guest from its disk and writes a journal to it.
 create_vm() {
@@ -222,6 +223,53 @@ step_queues() {
   verify_journal queues n1 1 "$position"
 }
 
+# serial_has HOST VM PATTERN - prints the parts of the serial log that match.
+serial_has() { on "$1" 60 "cat $(serial_log "$2")" | grep -aoE "$3"; }
+# in_guest HOST VM COMMAND - runs a command on the serial console, and prints its output as one line.
+in_guest() {
+  local mark=R$RANDOM$RANDOM line
+  # The quotes keep the echo of the input from matching.
+  line=$(printf '\n%s\n' "echo $mark'<'\$($3)'>'" | base64 -w 0)
+  on "$1" 120 "(echo $line | base64 -d; sleep 10) | socat - UNIX-CONNECT:/run/apus/machines/$2/serial.sock >/dev/null" \
+    || die "cannot open the serial console of $2"
+  eventually 180 "$2 runs \`$3\`" serial_has "$1" "$2" "$mark<.*>"
+  serial_has "$1" "$2" "$mark<.*>" | sed -E 's/^[^<]*<(.*)>$/\1/'
+}
+# uses_additions HOST - brings the additions online. The module becomes the movable zone, from which processes and tmpfs get their pages first.
+# shellcheck disable=SC2016
+uses_additions() {
+  local result
+  result=$(in_guest "$1" grown 'cd /sys/devices/system; echo 1 >cpu/cpu1/online; for f in $(grep -l offline memory/*/state); do
+    echo online_movable >$f; done; cat cpu/online; grep -A 16 Movable /proc/zoneinfo | grep -m 1 present')
+  echo "$result"
+  [ "$result" = "0-1 present 32768" ]
+}
+step_hot_add() {
+  local host plan before after position probe='taskset -c 1 md5sum /data/random; grep MemTotal /proc/meminfo'
+  create_vm grown 3 1
+  on n1 120 "apus vm set grown maxVcpus=4 maxMemory=1GiB" || die "cannot set the maximums of grown"
+  start_vm grown 3
+  host=$(owner grown)
+  on "$host" 300 "apus vm set grown vcpus=2 memory=384MiB" || die "cannot add a vCPU and memory"
+  eventually 300 "grown uses its added vCPU and memory" uses_additions "$host"
+  before=$(in_guest "$host" grown "mkdir /data; mount -t tmpfs data /data; dd if=/dev/urandom of=/data/random bs=1M count=8; $probe")
+  [[ $before == *"/data/random MemTotal"* ]] || die "grown did not write its test file: $before"
+  in_guest "$host" grown 'taskset -c 1 /apus/memory 64 16 0.1 >/dev/console &'
+  eventually 120 "grown verifies its memory" serial_has "$host" grown 'MEMORY [1-9]'
+
+  # Without KVM, Apus would convert the request to a quick migration.
+  plan=$(on "$host" 300 "apus vm migrate grown --to $(other "$host") --max-blackout 3s --plan --json") || die "cannot plan the migration"
+  [ "$(field kind <<<"$plan")" = live ] || die "grown would not migrate live: $plan"
+  migrate grown 3 live 7
+  host=$(other "$host")
+  eventually 120 "grown verifies its memory on $host" serial_has "$host" grown 'MEMORY [1-9]'
+  after=$(in_guest "$host" grown "killall memory; $probe")
+  ! serial_has "$host" grown 'MEMORY STALE.*' || die "the migration lost writes to the added memory"
+  [ "$after" = "$before" ] || die "grown reports \"$after\" after the migration, and \"$before\" before it"
+  position=$(journal_position "$host" grown)
+  verify_journal grown n1 1 "$position"
+}
+
 step_lab() {
   local host guest pid
   # The lab's host needs a core to itself. It has one CPU: with two, the emulator hung while the nested guest booted.
@@ -246,7 +294,7 @@ steps=() given=() node_packages=() lab_package=
 for word in "$@"; do
   if [[ $word == *.deb ]]; then given+=("$word")
   elif [[ " ${all_steps[*]} " == *" $word "* ]]; then steps+=("$word")
-  else sed -n 2,18p "$0" >&2; exit 64; fi
+  else sed -n 2,19p "$0" >&2; exit 64; fi
 done
 [ ${#given[@]} != 0 ] || given=("$here/../../build-packages/${DEBIAN:+$DEBIAN/}"{,lab/}*.deb)
 for package in "${given[@]}"; do
