@@ -18,18 +18,14 @@ extension Bench {
         definition.disks.append(VMDisk(name: "data", byteCount: 8 << 30))
         _ = try await client.createMachine(
             CreateMachineRequest(definition: definition, images: ["root": folder + "/root", "data": folder + "/data"]))
-        try await check(["rm", folder + "/data"], on: node)
-        // Writeback of the import and the discard of the deleted file would inflate the latency of the baseline.
-        try await check(["sh", "-ec", "sync; sleep 30"], on: node)
         _ = try await client.startMachine(definition.name)
         let console = GuestConsole(node.runtimeFolder + "/machines/\(GuestShape.name)/serial.log")
         try await console.wait(for: "WRITES")
 
-        let usual = try await console.writeLatencyP99 { try await Task.sleep(for: .seconds(30)) }
         let plan = [apus.command, "backup", "add", "bench", GuestShape.name, "--to", folder + "/repository", "--no-verify"]
-        try await check(plan, on: node)
-        let during = try await console.writeLatencyP99 { try await check([apus.command, "backup", "run", "bench"], on: node) }
-        progress("\(benchmark.rawValue): backed up")
+        let latency = try await backupLatency("\(benchmark.rawValue)-write-p99", plan: plan, console, on: node)
+        // Deleting the file earlier would disturb the baseline, because the host discards its blocks.
+        try await check(["sh", "-ec", "rm \(folder)/data; sync"], on: node)
 
         var answers: [Double] = []
         for _ in 0..<runs {
@@ -68,10 +64,25 @@ extension Bench {
             try Row("\(benchmark.rawValue)-restore", unit: "MB/s", ours: ours, peer: "restic dump", peers: peers, goal: .ratioAtLeast(1)),
             try Row(
                 "\(benchmark.rawValue)-restored-answers", unit: "s", ours: answers, peer: "limit", peers: [60], goal: .medianAtMost(60)),
-            try Row(
-                "\(benchmark.rawValue)-write-p99", unit: "ms", ours: [during], peer: "without a backup", peers: [usual],
-                goal: .ratioAtMost(2)),
-        ]
+        ] + latency
+    }
+
+    /// Runs the first backup, and compares the guest's write latency with a baseline. Returns no row without a valid baseline.
+    private func backupLatency(_ name: String, plan: [String], _ console: GuestConsole, on node: LabNode) async throws -> [Row] {
+        try await check(["sync"], on: node)
+        let before = try await console.settledWriteLatencyP99()
+        try await check(plan, on: node)
+        let during = try await console.writeLatencyP99 { try await check([apus.command, "backup", "run", "bench"], on: node) }
+        try await check(["sync"], on: node)
+        let after = try await console.settledWriteLatencyP99()
+        let baselines: [Double] = [before, after].compactMap { $0 }
+        progress("\(name): \(shortNumber(during)) ms during the backup, settled baselines: \(baselines)")
+        // Other load raises a baseline, which favors Apus, so the lower one counts. A backup cannot speed up writes.
+        guard let baseline = baselines.min(), baseline <= 1.25 * during else {
+            progress("\(name): the row is omitted because the baseline was disturbed. Repeat the benchmark on an idle host.")
+            return []
+        }
+        return [try Row(name, unit: "ms", ours: [during], peer: "without a backup", peers: [baseline], goal: .ratioAtMost(2))]
     }
 
     private func purge(_ client: NodeClient) async throws {

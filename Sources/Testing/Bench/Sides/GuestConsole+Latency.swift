@@ -10,4 +10,17 @@ extension GuestConsole {
         guard !times.isEmpty else { throw BenchError("The guest has written nothing: \(text.suffix(300))") }
         return times[times.count * 99 / 100] / 1_000
     }
+
+    /// Measures ``writeLatencyP99(during:)`` in periods of 20 seconds until three in a row agree within a factor of two.
+    ///
+    /// - Returns: Their median, or nil if the latency does not settle within five minutes.
+    func settledWriteLatencyP99() async throws -> Double? {
+        var periods: [Double] = []
+        for _ in 0..<15 {
+            periods.append(try await writeLatencyP99 { try await Task.sleep(for: .seconds(20)) })
+            let recent = periods.suffix(3).sorted()
+            if recent.count == 3, recent[2] <= 2 * recent[0] { return recent[1] }
+        }
+        return nil
+    }
 }
