@@ -9,7 +9,7 @@ RELEASE = -c release --static-swift-stdlib
 # Where SwiftPM builds.
 BUILD = $(or $(SWIFTPM_BUILD_DIR),.build)
 
-.PHONY: help setup build build-tests check format lint test test-all test-backups test-hosts storm operation-storm site-storm site-soak simulate demo lab lab-down bench package repository docs
+.PHONY: help setup build build-tests check format lint test test-all test-backups test-hosts storm operation-storm site-storm site-soak simulate demo lab lab-down bench bench-publish package repository docs
 
 help:
 	@echo "make setup    install missing Debian packages and create the system user (root)"
@@ -27,7 +27,8 @@ help:
 	@echo "make simulate simulate the cluster rules under faults: SEED=42 for one seed, SEEDS=1000 for a batch from SEED, STEPS=5000, STORM=log, cluster, failover or ceph"
 	@echo "make demo     boot a VM from the SAN, migrate it and fail it over; STORAGE=ceph uses Ceph, KEEP=1 keeps the lab running"
 	@echo "make lab      start a lab of NODES=2 nodes, STORAGE=iscsi, ceph, mixed or local, PREFIX=$(PREFIX); \`apus lab down\` removes it"
-	@echo "make bench    benchmark against virsh and etcd; ONLY=name selects one benchmark, RUNS=5 sets the number of runs"
+	@echo "make bench    benchmark against virsh and etcd, or continue an interrupted run; ONLY=name and SKIP=name select benchmarks, RUNS=5 sets the repetitions"
+	@echo "make bench-publish write the newest run, or RESULTS=file, to Docs/performance.md and README.md"
 	@echo "make package  build packages for this Debian release in build-packages/; DEBIAN=trixie selects another release, BIN=directory uses prebuilt programs"
 	@echo "make repository add those packages to a signed apt repository in build-repository/; SIGNING_KEY=id uses your own GnuPG key"
 	@echo "make docs     generate Docs/commands.md from the help of apus"
@@ -56,6 +57,7 @@ lint:
 test: $(if $(ONLY),,lint) build-tests
 	@Lab/setup.sh browser
 	node --test Web/tests/
+	python3 -m unittest discover --buffer --start-directory Bench
 	@Packaging/command-reference $(BUILD)/debug/apus | diff Docs/commands.md - || { echo "Docs/commands.md is out of date. Run: make docs"; exit 1; }
 	SWIFT=$(SWIFT) SLOWEST=$(SLOWEST) Lab/test.sh $(ONLY)
 
@@ -117,7 +119,10 @@ lab-down:
 bench:
 	@Lab/setup.sh bench
 	$(SWIFT) build $(RELEASE)
-	$(BUILD)/release/apus-bench $(foreach name,$(ONLY),--only $(name)) $(if $(RUNS),--runs $(RUNS))
+	Bench/run.py $(BUILD)/release/apus-bench --commit $(shell git rev-parse HEAD) --only $(ONLY) --skip $(SKIP) $(if $(RUNS),--runs $(RUNS))
+
+bench-publish:
+	Bench/publish.py $(RESULTS)
 
 # What was built against the libraries of one release of Debian is for that one.
 # Where there is no gold, as in Debian 13, Swift takes GNU's ld, whose programs can write to their tables of functions (no RELRO).

@@ -35,6 +35,9 @@ tsc -p Web || status=1
 import_agent | flake8 --max-line-length 140 --extend-ignore E302,E305,E401 --show-source --stdin-display-name AgentScript - || status=1
 (cd Ansible && flake8 .) || status=1
 (cd Ansible && mypy --no-error-summary .) || status=1
+(cd Bench && flake8 .) || status=1
+(cd Bench && mypy --no-error-summary .) || status=1
+Bench/publish.py --check || status=1
 scripts=$(shell_scripts) || status=1
 grep -vxFf <(printf '%s\n' "${exempt[@]}") <<<"$scripts" | xargs -d '\n' shellcheck --external-sources --source-path=SCRIPTDIR || status=1
 exit $status

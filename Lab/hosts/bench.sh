@@ -1,5 +1,5 @@
 #!/bin/bash
-# bench.sh [apus] [libvirt] - compares Apus with libvirt under nested KVM, with vhost-net and kernel disks, and prints rows for Docs/performance.md.
+# bench.sh [apus] [libvirt] - compares Apus with libvirt under nested KVM, with vhost-net and kernel disks, and prints rows for Bench/README.md.
 #
 # Uses the running hosts of `kvm.sh cluster`, on which no other VM should run. Both sides boot the same guest, one after the other, on the same
 # extent of the same LUN. With an argument it measures only that side and keeps the other side's last results. RUNS is the number of load

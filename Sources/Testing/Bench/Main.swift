@@ -11,7 +11,7 @@ struct Main: AsyncParsableCommand {
         abstract: "Benchmark Apus against comparable tools in labs on this host.",
         discussion: """
             Requires root. The comparisons also require libvirt and etcd, which `make bench` installs. The program creates labs, prints a \
-            table and writes the results as JSON. It removes the labs when it exits, even after a failure. Example:
+            table and can write the results as JSON. It removes the labs when it exits, even after a failure. Example:
               apus-bench --only live-idle-512M --only commit-1k --runs 7
             """)
 
@@ -19,6 +19,7 @@ struct Main: AsyncParsableCommand {
     var only: [String] = []
     @Option(help: "The number of runs of each tool, 1 to 100.") var runs = 5
     @Option(help: ArgumentHelp("Write the results to this file.", valueName: "file")) var output: String?
+    @Flag(help: "Print the names of all benchmarks and exit.") var list = false
 
     func validate() throws {
         guard (1...100).contains(runs) else { throw ValidationError("--runs must be 1 to 100.") }
@@ -28,6 +29,10 @@ struct Main: AsyncParsableCommand {
     }
 
     func run() async throws {
+        if list {
+            for benchmark in Benchmark.allCases { print(benchmark.rawValue) }
+            return
+        }
         guard geteuid() == 0 else { throw ValidationError("The labs need root. Use sudo.") }
         let wanted = only.isEmpty ? Benchmark.allCases : only.compactMap(Benchmark.init(rawValue:))
         let work = Task { try await measure(wanted) }
@@ -75,10 +80,10 @@ struct Main: AsyncParsableCommand {
                 say("\(part.map(\.rawValue).joined(separator: ", ")) failed: \(error)")
             }
         }
-        let path = output ?? (settings.tools.scripts as NSString).deletingLastPathComponent + "/Bench/results.json"
-        try report.write(to: path)
-        machine.notes.append("\(shortNumber(try CPUTimes().steal(since: cpuBefore))) % steal time")
-        print("\n\(machine.line)\n\n\(report.table)\n\nThe results are in \(path).")
+        report.notes = machine.notes
+        report.stealPercent = try CPUTimes().steal(since: cpuBefore).rounded()
+        if let output { try report.write(to: output) }
+        print("\n\(machine.line); \(shortNumber(report.stealPercent)) % steal time\n\n\(report.table)\n")
         return failed.isEmpty
     }
 }

@@ -1,8 +1,12 @@
 import Foundation
 
 /// Rows for people and for programs.
-struct Report {
+struct Report: Encodable {
     var rows: [Row]
+    /// Facts about the lab, such as the QEMU version and the accelerator.
+    var notes: [String] = []
+    /// The share of CPU time that the hypervisor of this host withheld.
+    var stealPercent = 0.0
 
     /// A table that is Markdown and reads well in a terminal too.
     var table: String {
@@ -30,12 +34,14 @@ struct Report {
             ? shortNumber(spread.median) : Spread.fields.map { shortNumber(spread[keyPath: $0]) }.joined(separator: " / ")
     }
 
-    /// Writes the rows as a JSON array, in one step.
+    /// Atomically writes the JSON object that `Bench/run.py` reads.
     func write(to path: String) throws(BenchError) {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+        var report = self
+        report.rows = rows.map { $0.rounded }
         do {
-            try encoder.encode(rows.map { $0.rounded }).write(to: URL(fileURLWithPath: path), options: .atomic)
+            try encoder.encode(report).write(to: URL(fileURLWithPath: path), options: .atomic)
         } catch { throw BenchError("\(path): the results cannot be written: \(error.localizedDescription)") }
     }
 }
