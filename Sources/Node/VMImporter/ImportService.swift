@@ -61,6 +61,10 @@ package actor ImportService: NodeComponent {
         let plan = try await tools.planner.plan(request)
         var preview = plan.preview
         preview.problems += await conflicts(of: plan, from: request.source)
+        let deleted = await registry.state?.deletedMachines?.first { $0.machine.definition.id == plan.creation.definition.id }
+        if let deleted, plan.kind != .warm {
+            preview.warnings.append("The import purges the deleted VM \(deleted.machine.name), which has the same UUID.")
+        }
         let facts = try await tools.machines.facts()
         let bridges = Set(preview.definition.interfaces.filter { $0.network == nil }.map(\.bridge))
         preview.warnings += bridges.subtracting(facts.bridges).sorted().map {
