@@ -112,8 +112,12 @@ struct FirstClusterTests {
         let lab = try await Lab.open(prefix: labPrefix.own)
         let name = VMName(unchecked: "web1")
         _ = try await client.stopMachine(name, force: true)
-        let extent = try #require(try await client.machine(name).machine.extents["system"])
-        let journal = try await lab.journalReport(lab.backingFile(lun: 2), offset: extent.byteOffset + LabGuest.journalOffset)
+        let machine = try await client.machine(name).machine
+        // Snapshots need a thin disk, and the web console needs a display.
+        #expect(machine.definition.vnc && machine.definition.disks[0].isThin == true)
+        let image = try lab.scratchFolder() + "/system.qcow2"
+        try await LabVolumes(lab, volumes: client.disks()).read(machine.extents(of: "system")).write(to: URL(filePath: image))
+        let journal = try await lab.journalReport(image: image)
         #expect(journal.good && journal.boots == 2, "\(journal)")
     }
 }
