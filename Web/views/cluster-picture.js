@@ -45,42 +45,36 @@ function NodeColumn({ member, cluster }) {
       h('small', machines.length ? `${counted(machines.length, 'VM')} waiting for failover` : 'No VMs remain on this node'))))
 }
 
-/** Of a node's memory. Machines with less would be lines that nobody can tell apart, and are drawn as one block. */
-const smallestPart = 1 / 50
+/** A node lists this many VMs by name, and all that are migrating. */
+const namedLimit = 12
 
 /**
- * A node's memory with its machines, the largest first.
+ * A bar with the memory of a node, and below it the names of its VMs, the largest first. A name does not shrink with the size of its VM.
  * @param {{ node: string, machines: VMStatus[], arriving: VMStatus[], total: number, isAbsent: boolean }} props total: in MiB
  */
 function Rack({ node, machines, arriving, total, isAbsent }) {
-  const least = smallestPart * (total || memoryOf(machines))
-  const small = machines.filter(machine => memoryOf([machine]) < least && machine.state !== 'migrating')
-  const single = small.length > 1 ? machines.filter(machine => !small.includes(machine)) : machines
+  const named = machines.filter((machine, index) => index < namedLimit || machine.state === 'migrating')
+  const others = machines.filter(machine => !named.includes(machine))
+  const blocks = [
+    ...named.map(machine => blockOf(machine, isAbsent ? 'is-absent' : machine.state === 'migrating' ? 'is-leaving' : '')),
+    ...arriving.map(machine => blockOf(machine, 'is-arriving')),
+  ]
+  if (others.length) blocks.push({
+    label: `${others.length} more`, title: `${counted(others.length, 'more VM')}, ${mebibytes(memoryOf(others))}`, memoryMiB: memoryOf(others),
+    href: `${pageOf('machines')}?node=${encodeURIComponent(node)}`, className: isAbsent ? 'is-absent' : '',
+  })
   return h('div.rack',
-    single.map(machine => h(Block, {
-      key: nameOf(machine), machine, className: isAbsent ? 'is-absent' : machine.state === 'migrating' ? 'is-leaving' : '',
-    })),
-    small.length > 1 && h(SmallOnes, { node, machines: small, isAbsent }),
-    arriving.map(machine => h(Block, { key: nameOf(machine), machine, className: 'is-arriving' })),
-    h('i', { style: { '--part': Math.max(0, total - memoryOf([...machines, ...arriving])) } }))
+    h('div', { 'aria-hidden': true },
+      blocks.map(({ label, title, className, memoryMiB }) => h('span', { key: label, title, className, style: { '--part': memoryMiB } })),
+      h('i', { style: { '--part': Math.max(0, total - memoryOf([...machines, ...arriving])) } })),
+    h('p', blocks.map(({ label, title, className, href }) => h('a', { key: label, href, className, title, 'aria-label': title }, label))))
 }
 
-/** @param {{ node: string, machines: VMStatus[], isAbsent: boolean }} props */
-function SmallOnes({ node, machines, isAbsent }) {
-  const memory = memoryOf(machines)
-  const title = `${counted(machines.length, 'small VM')}, ${mebibytes(memory)}`
-  return h('a', {
-    href: `${pageOf('machines')}?node=${encodeURIComponent(node)}`, className: isAbsent && 'is-absent', title, 'aria-label': title,
-    style: { '--part': memory },
-  }, h('span', h('b', `${machines.length} small VMs`), h('small', mebibytes(memory).replace(' GiB', ''))))
-}
-
-/** @param {{ machine: VMStatus, className: string }} props */
-function Block({ machine, className }) {
+/** @param {VMStatus} machine @param {string} className */
+function blockOf(machine, className) {
   const { name, memoryMiB } = machine.machine.definition
   const title = `${name}, ${mebibytes(memoryMiB)}${{ 'is-leaving': ', outgoing migration', 'is-arriving': ', incoming migration' }[className] ?? ''}`
-  return h('a', { href: pageOf('machines', name), className, title, 'aria-label': title, style: { '--part': memoryMiB } },
-    h('span', h('b', name), h('small', className === 'is-arriving' ? 'incoming' : mebibytes(memoryMiB).replace(' GiB', ''))))
+  return { label: name, title, memoryMiB, href: pageOf('machines', name), className }
 }
 
 /** @param {{ status: ClusterStatusReport }} props */
