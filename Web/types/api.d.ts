@@ -591,6 +591,11 @@ type ProtectionVerdict = 'ok' | 'unknown' | 'warning' | 'critical'
 
 type QuorumModel = 'node-majority' | 'node-and-disk-majority' | 'node-and-file-share-majority' | 'disk-only'
 
+interface ReadinessStatus {
+  detail: string
+  state: 'ready' | 'waiting' | 'not-ready'
+}
+
 interface ReceiverAnswer {
   answer?: string  // Response of the receiver. Absent if it did not accept the test.
   node: string  // Node that sent the test.

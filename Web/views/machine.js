@@ -28,6 +28,7 @@ import { Disks, Drives, NextStart } from './machine-parts.js'
 import { Missing } from './missing.js'
 import { MoveHistory } from './move-history.js'
 import { ProtectionTable } from './protection.js'
+import { ReadinessResult } from './readiness.js'
 import { KeptPoints } from './replication.js'
 import { Screen } from './screen.js'
 import { Snapshots } from './snapshots.js'
@@ -128,7 +129,7 @@ function Loads({ load }) {
 const priorities = { high: 'High', normal: 'Normal', low: 'Low' }
 
 /** @param {{ machine: VMStatus }} props */
-const Settings = ({ machine: { machine: { definition }, policy, replication, generationID } }) => h('dl.facts',
+const Settings = ({ machine: { machine: { definition }, state, policy, replication, generationID } }) => h('dl.facts',
   replication && together(
     h('dt', 'Replication'), h('dd', h('a', { href: `${pageOf('replication')}?vm=${definition.name}` }, roleText(replication)))),
   h('dt', 'CPU model'), h('dd', definition.cpuModel),
@@ -140,6 +141,8 @@ const Settings = ({ machine: { machine: { definition }, policy, replication, gen
   h('dt', 'On node drain'), h('dd', drainLabel(policy)),
   policy?.startAfter && together(h('dt', 'Starts after'), h('dd', listed(policy.startAfter))),
   policy?.readiness && together(h('dt', 'Ready when'), h('dd', readinessLabel(policy.readiness))),
+  policy?.readiness && state === 'running' && together(
+    h('dt', 'Readiness'), h('dd', h(ReadinessResult, { name: definition.name, setting: policy.readiness }))),
   policy?.isExcludedFromBalancing && together(h('dt', 'Balancing'), h('dd', 'Excluded')),
   h('dt', 'Priority'), h('dd', priorities[policy?.priority ?? 'normal']),
   h('dt', 'Preferred owners'), h('dd', listed(policy?.preferredOwners ?? [], 'then') || 'Any'),

@@ -31,8 +31,7 @@ export function ScreenPage({ name }) {
       button('Full screen', () => box.current?.requestFullscreen())),
   },
     h('div.screen-page', { ref: box },
-      !screen && h('p', reason ?? 'Connecting…'),
-      !reason && h(Screen, { name, isViewOnly, isActualSize, take: setScreen })))
+      reason ? h('p', reason) : h(Screen, { name, isViewOnly, isActualSize, take: setScreen })))
 }
 
 /**

@@ -1,4 +1,5 @@
-import { h, useEffect, useRef, useState } from '../parts/element.js'
+import { h, together, useEffect, useRef, useState } from '../parts/element.js'
+import { LoadFailure } from '../parts/load-failure.js'
 import { keepOpen, socketOf } from '../state/sockets.js'
 
 /** @typedef {import('/lib/novnc/core/rfb.js').default} RFB */
@@ -12,16 +13,17 @@ export function Screen({ name, isViewOnly = false, isActualSize = false, take })
   const place = useRef(/** @type {HTMLElement | null} */ (null))
   const rfb = useRef(/** @type {RFB | undefined} */ (undefined))
   const [isOpen, setOpen] = useState(false)
+  const [failure, setFailure] = useState(/** @type {'download' | 'connection' | undefined} */ (undefined))
 
   useEffect(() => {
     /** @type {RFB | undefined} */
     let screen
     const end = keepOpen(async () => {
-      const { default: RFB } = await import('/lib/novnc/core/rfb.js')
-      if (!place.current) return
+      const noVNC = await import('/lib/novnc/core/rfb.js').catch(() => { end(); setFailure('download') })
+      if (!noVNC || !place.current) return
       const socket = new WebSocket(socketOf(name, 'screen'))
       const ended = new Promise(resolve => socket.addEventListener('close', event => resolve(event.code)))
-      const opened = screen = new RFB(place.current, socket, { shared: true })
+      const opened = screen = new noVNC.default(place.current, socket, { shared: true })
       opened.background = 'transparent'
       opened.addEventListener('connect', () => {
         rfb.current = opened
@@ -29,7 +31,8 @@ export function Screen({ name, isViewOnly = false, isActualSize = false, take })
         take?.(opened)
       })
       const code = await ended
-      rfb.current = undefined
+      setFailure(rfb.current ? undefined : 'connection')
+      rfb.current = screen = undefined
       setOpen(false)
       take?.(undefined)
       return code
@@ -44,5 +47,8 @@ export function Screen({ name, isViewOnly = false, isActualSize = false, take })
     if (!isViewOnly) rfb.current.focus()
   }, [isOpen, isViewOnly, isActualSize])
 
-  return h('div.screen', { ref: place })
+  if (failure === 'download') return h(LoadFailure, { library: 'noVNC', debianPackage: 'novnc' })
+  return together(
+    !isOpen && h('p', { role: 'status' }, failure ? 'The connection to the display failed. Retrying…' : 'Connecting…'),
+    h('div.screen', { ref: place }))
 }

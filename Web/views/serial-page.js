@@ -1,4 +1,5 @@
-import { h, useEffect, useRef } from '../parts/element.js'
+import { h, useEffect, useRef, useState } from '../parts/element.js'
+import { LoadFailure } from '../parts/load-failure.js'
 import { isOn } from '../state/machines.js'
 import { keepOpen, socketOf } from '../state/sockets.js'
 import { useCluster } from '../state/store.js'
@@ -33,6 +34,7 @@ const sizeWithin = box => Math.max(6, Math.min(15, Math.floor(box.clientWidth / 
  */
 function Serial({ name }) {
   const place = useRef(/** @type {HTMLElement | null} */ (null))
+  const [hasFailed, setFailed] = useState(false)
   useEffect(() => {
     /** @type {Terminal | undefined} */
     let terminal
@@ -51,8 +53,8 @@ function Serial({ name }) {
       return opened
     }
     const end = keepOpen(async () => {
-      const Terminal = await loadTerminal()
-      if (!place.current) return
+      const Terminal = await loadTerminal().catch(() => { end(); setFailed(true) })
+      if (!Terminal || !place.current) return
       const shown = terminal ??= open(Terminal, place.current)
       const decoder = new TextDecoder()
       const opened = socket = new WebSocket(socketOf(name, 'serial'))
@@ -67,5 +69,5 @@ function Serial({ name }) {
       terminal?.destroy()
     }
   }, [name])
-  return h('div.serial', { ref: place })
+  return hasFailed ? h(LoadFailure, { library: 'xterm', debianPackage: 'node-xterm' }) : h('div.serial', { ref: place })
 }

@@ -145,13 +145,15 @@ function Owners({ policy: { possibleOwners, preferredOwners }, set }) {
         h('th', { scope: 'row' }, node),
         h('td', h('input', {
           type: 'checkbox', 'aria-label': `Possible owner ${node}`, checked: allowed.includes(node), onChange: () => allow(node),
+          disabled: allowed.length === 1 && allowed[0] === node,
         })),
         h('td', h('label',
           h('input', {
             type: 'checkbox', 'aria-label': `Preferred owner ${node}`, checked: preferredOwners.includes(node),
             onChange: () => set({ preferredOwners: changed(preferredOwners, node) }),
           }),
-          preferredOwners.includes(node) && ` ${preferredOwners.indexOf(node) + 1}.`)))))))
+          preferredOwners.includes(node) && ` ${preferredOwners.indexOf(node) + 1}.`)))))),
+    allowed.length === 1 && h('p.small.quiet', 'A VM needs at least one possible owner.'))
 }
 
 /**

@@ -1,8 +1,8 @@
-import { h, together } from '../parts/element.js'
+import { h, together, useState } from '../parts/element.js'
 import { ChoiceField, TextField } from '../parts/fields.js'
 import { nameOf, sortedMachines } from '../state/machines.js'
 import { useCluster } from '../state/store.js'
-import { parseReadiness, readinessKinds } from '../words/policy.js'
+import { parseReadiness, readinessKinds, readinessWarning } from '../words/policy.js'
 
 /** @type {Record<string, string | undefined>} */
 const initialReadiness = { agent: 'agent', port: 'port:22', delay: '60s' }
@@ -12,27 +12,34 @@ const initialReadiness = { agent: 'agent', port: 'port:22', delay: '60s' }
  * @param {import('./policy.js').Props & { name: string }} props
  */
 export function StartOrder({ name, policy: { startAfter = [], readiness, readinessTimeoutSeconds }, set }) {
-  const others = sortedMachines(useCluster()).map(nameOf).filter(other => other !== name && !startAfter.includes(other))
+  // The selected VM is already a dependency. Another selection replaces it, because each arrow key changes the selection.
+  const [selected, select] = useState('')
+  const added = startAfter.filter(other => other !== selected)
+  const others = sortedMachines(useCluster()).map(nameOf).filter(other => other !== name && !added.includes(other))
   const setDependencies = (/** @type {string[]} */ names) => set({ startAfter: names.length ? names : undefined })
   const { kind, value } = parseReadiness(readiness)
+  const warning = readinessWarning(readiness)
   return together(
     h('h3', 'Start order'),
     h('div.fields',
       h(ChoiceField, {
-        label: 'Start after', value: '', set: other => setDependencies([...startAfter, other]),
+        label: 'Start after', value: selected,
+        set: other => { select(other); setDependencies(other ? [...added, other] : added) },
         hint: `After a failover or a cold start, ${name} waits until these VMs are ready.`,
         options: [['', 'Add a VM…'], ...others.map(other => /** @type {[string, string]} */ ([other, other]))],
       }),
-      startAfter.length > 0 && h('p.hint.row', startAfter.map(other => h('button.button.is-slim', {
+      startAfter.length > 0 && h('p.hint.row', added.map(other => h('button.button.is-slim', {
         key: other, 'aria-label': `Remove ${other}`, onClick: () => setDependencies(startAfter.filter(kept => kept !== other)),
-      }, `${other} ×`))),
+      }, `${other} ×`)), selected && h('button.button.is-slim', { onClick: () => select('') }, 'Add another VM')),
       h(ChoiceField, {
         label: 'Ready when', hint: `VMs that start after ${name} wait for this condition.`, value: kind,
         options: Object.entries(readinessKinds), set: kind => set({ readiness: initialReadiness[kind] }),
       }),
       kind === 'port' && h(TextField, {
-        label: 'Port', hint: 'For example 389, or 192.0.2.5:389 if the guest has no agent.', value, set: text => set({ readiness: `port:${text.trim()}` }),
+        label: 'Port', value, set: text => set({ readiness: `port:${text.trim()}` }),
+        hint: 'For example 389, or 192.0.2.5/24:389 if the guest has no agent. The page of the VM shows the result.',
       }),
+      warning && h('p.hint', { role: 'status' }, h('span.warning', warning)),
       kind === 'delay' && h(TextField, {
         label: 'Delay (seconds)', value, set: text => set({ readiness: `${text}s` }), unit: 'seconds',
       }),

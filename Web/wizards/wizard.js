@@ -35,7 +35,7 @@ export function Wizard({ title, note, cancel, steps }) {
   }, [at])
   const canGoOn = !step.buttons && step.isReady !== false && !isBusy
   const next = async () => {
-    const invalid = /** @type {HTMLInputElement | null} */ (document.querySelector('.body .quantity:invalid'))
+    const invalid = /** @type {HTMLInputElement | null} */ (document.querySelector('.body :is(.quantity, .join-token):invalid'))
     if (invalid) return void invalid.reportValidity()
     setBusy(true)
     await (step.next ?? (() => goTo(at + 1)))()

@@ -35,3 +35,12 @@ export function readinessLabel(text) {
   const { kind, value } = parseReadiness(text)
   return kind === 'port' ? `TCP port ${value} is open` : kind === 'delay' ? `${value} s have passed` : readinessKinds[kind]
 }
+
+/**
+ * Warns about a port check that has an address but no subnet. The node then sends it from an address outside the guest's network.
+ * @param {string} [text] a readiness setting
+ */
+export function readinessWarning(text = '') {
+  const [, address, port] = /^port:([\d.]+)(?:\/3[12])?:(\d+)$/.exec(text) ?? []
+  return address && `This check fails if the guest has no default gateway. Add the prefix length of its subnet, such as ${address}/24:${port}.`
+}
