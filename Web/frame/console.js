@@ -4,6 +4,7 @@ import { useAddress } from '../state/address.js'
 import { useStore } from '../state/store.js'
 import { pageAt } from '../views/pages.js'
 import { SignInOver, SignInPage } from '../views/sign-in.js'
+import { ContextMenu } from './context-menu.js'
 import { useKeys } from './keys.js'
 import { Palette } from './palette.js'
 import { Tasks } from './tasks.js'
@@ -46,6 +47,7 @@ function Frame() {
     pageAt(parts, query),
     h(Tasks, { isOpen: hasTasks, setOpen: setTasks }),
     hasPalette && h(Palette, { close: () => setPalette(false) }),
+    h(ContextMenu),
     h(QuestionDialog),
     hasSessionEnded && h(SignInOver))
 }

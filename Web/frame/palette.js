@@ -1,5 +1,6 @@
 import { clusterActions } from '../actions/cluster.js'
 import { machineActions } from '../actions/machines.js'
+import { nodeActions } from '../actions/nodes.js'
 import { h, useEffect, useId, useMemo, useState } from '../parts/element.js'
 import { useDialog } from '../parts/question.js'
 import { ConditionSign, Icon } from '../parts/sign.js'
@@ -7,6 +8,7 @@ import { eventsAbout, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { volumesOf } from '../state/disks.js'
 import { nameOf, sortedMachines } from '../state/machines.js'
+import { addressesOf, matchesAction, search } from '../state/search.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { allTags } from '../state/tags.js'
@@ -36,7 +38,7 @@ export function Palette({ close }) {
   useEffect(() => { document.getElementById(`${list}-${chosen}`)?.scrollIntoView({ block: 'nearest' }) }, [chosen])
   /** @param {Hit | undefined} hit */
   const choose = hit => {
-    if (!hit) return
+    if (!hit || hit.action.reason) return
     close()
     perform(hit.action)
   }
@@ -52,7 +54,7 @@ export function Palette({ close }) {
       event.preventDefault()
     } },
     h('input.input', {
-      type: 'search', role: 'combobox', value: text, autoComplete: 'off', placeholder: 'VM, node, tag, volume, image, page or action',
+      type: 'search', role: 'combobox', value: text, autoComplete: 'off', placeholder: 'VM, node, IP address, tag, volume, image, page or action',
       'aria-label': 'Search or run a command', 'aria-expanded': true, 'aria-controls': list,
       'aria-activedescendant': hits[chosen] && `${list}-${chosen}`,
       onChange: event => { setText(event.target.value); setAt(0) },
@@ -62,7 +64,7 @@ export function Palette({ close }) {
         hit.group !== hits[index - 1]?.group && h('li.group', { key: hit.group, role: 'presentation' }, hit.group),
         h('li', {
           key: `${hit.group}/${hit.label}`, id: `${list}-${index}`, role: 'option', 'aria-selected': index === chosen,
-          onClick: () => choose(hit),
+          'aria-disabled': Boolean(hit.action.reason), onClick: () => choose(hit),
         },
           hit.mark, h('span', hit.label), hit.note && h('small', hit.note)),
       ])),
@@ -83,6 +85,7 @@ const pages = [
   { label: 'Tasks', icon: 'tasks', to: pageOf('tasks'), isForSome: true },
   { label: 'Events', icon: 'events', to: pageOf('events'), isForSome: true },
   { label: 'Backups', icon: 'storage', to: pageOf('backups') },
+  { label: 'Backup repositories', icon: 'storage', to: pageOf('repositories') },
   { label: 'Replication', icon: 'cluster', to: pageOf('replication') },
   { label: 'Maintenance', icon: 'maintenance', to: pageOf('maintenance') },
   { label: 'Notifications', icon: 'receiver', to: pageOf('receivers'), role: 'administrator' },
@@ -94,7 +97,7 @@ const pages = [
 function find(text, cluster, session, images = []) {
   const wanted = text.trim().toLowerCase()
   const fits = (/** @type {string} */ label) => label.toLowerCase().includes(wanted)
-  const machines = wanted ? sortedMachines(cluster).filter(machine => fits(nameOf(machine))).slice(0, shownOfEach) : []
+  const machines = wanted ? search(wanted, sortedMachines(cluster), nameOf, addressesOf).slice(0, shownOfEach) : []
   const seesCluster = Boolean(wanted && session?.cluster && !session.seesSomeMachines)
   // Other pages offer only the cluster actions that open a page. Otherwise "start" and Enter would start witness maintenance.
   const commands = [...offered(), ...wanted && session?.cluster ? clusterActions(cluster, session).flat().filter(action => action.to) : []]
@@ -102,7 +105,8 @@ function find(text, cluster, session, images = []) {
   /** @param {string} group @param {string} icon @param {string[]} names @param {(name: string) => string} page @returns {Hit[]} */
   const links = (group, icon, names, page) => names.filter(name => wanted && fits(name)).slice(0, shownOfEach)
     .map(label => ({ group, label, mark: h(Icon, { name: icon }), action: { label, to: page(label) } }))
-  const nodes = session?.seesSomeMachines ? [] : [...cluster.nodes.values()].filter(node => fits(node.name)).slice(0, shownOfEach)
+  const nodes = session?.seesSomeMachines ? []
+    : search(wanted, [...cluster.nodes.values()], node => node.name, node => [node.address]).slice(0, shownOfEach)
   return [
     ...machines.map(machine =>
       place('VMs', nameOf(machine), machineCondition(machine), pageOf('machines', nameOf(machine)), machine.owner)),
@@ -113,33 +117,41 @@ function find(text, cluster, session, images = []) {
     ...commands.slice(0, shownOfEach).map(asAction),
     ...pages.filter(page => fits(page.label) && !(page.isForSome ? machineRefusal : refusal)(session, page.role ?? 'reader')).map(({ icon, isForSome, ...action }) =>
       ({ group: 'Pages', label: action.label, mark: h(Icon, { name: icon }), action })),
-    ...wanted ? matchingActions(wanted.split(/\s+/), cluster, session).map(action => ({ ...asAction(action), group: 'VM actions' })) : [],
+    ...wanted ? matchingActions(wanted.split(/\s+/), cluster, session) : [],
   ]
 }
 
 /**
- * VM actions for a search such as "migrate", "web1" or "start web1". A VM whose exact name is in the search hides all other VMs.
- * @param {string[]} words
+ * Node and VM actions for a search such as "migrate", "drain n1" or "stop web1". An exact name in the search hides all other nodes and VMs.
+ * @param {string[]} terms
  * @param {Cluster} cluster
  * @param {State['session']} session
+ * @returns {Hit[]}
  */
-function matchingActions(words, cluster, session) {
-  const named = [...new Set(words)].flatMap(word => cluster.machines.get(word) ?? [])
-  const found = []
-  for (const machine of named.length ? named : sortedMachines(cluster)) {
-    // Verbs match from their first letter, so "start" does not find "Restart".
-    found.push(...actionsOf(machine, session).filter(({ label }) =>
-      words.every(word => nameOf(machine).includes(word) || ` ${label.toLowerCase()}`.includes(` ${word}`))))
-    if (found.length >= actionsShown) break
+function matchingActions(terms, cluster, session) {
+  /** @param {string} group @param {string} name @param {Action[]} actions */
+  const hitsOf = (group, name, actions) => actions.filter(({ label }) => matchesAction(terms, name, label))
+    .map(action => ({ ...asAction(action), group, label: `${name}: ${action.label}`, note: action.reason }))
+  const nodeHits = (/** @type {NodeStatus} */ node) => hitsOf('Node actions', node.name, nodeActions(node, cluster, session).flat())
+  const vmHits = (/** @type {VMStatus} */ machine) => hitsOf('VM actions', nameOf(machine),
+    [...machineActions([machine], session).flat(), { label: 'Events', to: eventsAbout(nameOf(machine)) }])
+  const isAvailable = (/** @type {Hit} */ hit) => !hit.action.reason
+  const nodes = session?.seesSomeMachines ? [] : [...cluster.nodes.values()]
+  const namedNodes = nodes.filter(node => terms.includes(node.name))
+  const namedVMs = [...new Set(terms)].flatMap(term => cluster.machines.get(term) ?? [])
+  if (namedNodes.length || namedVMs.length) {
+    const hits = [...namedVMs.flatMap(vmHits), ...namedNodes.flatMap(nodeHits)]
+    // If no action is available, the results show the reasons.
+    return (hits.some(isAvailable) ? hits.filter(isAvailable) : hits).slice(0, actionsShown)
   }
-  return found.slice(0, actionsShown)
+  const hits = []
+  for (const machine of sortedMachines(cluster)) {
+    hits.push(...vmHits(machine).filter(isAvailable))
+    if (hits.length >= actionsShown) break
+  }
+  // A node that the search does not name offers only forms. Otherwise "pause" and Enter would pause the first node.
+  return [...hits, ...nodes.flatMap(nodeHits).filter(hit => isAvailable(hit) && hit.action.to)].slice(0, actionsShown)
 }
-
-/** @param {VMStatus} machine @param {State['session']} session @returns {Action[]} those that can be done now */
-const actionsOf = (machine, session) => [
-  ...machineActions([machine], session).flat().filter(action => !action.reason),
-  { label: 'Events', to: eventsAbout(nameOf(machine)) },
-].map(action => ({ ...action, label: `${nameOf(machine)}: ${action.label}` }))
 
 /** @param {string} group @param {string} label @param {Condition} is @param {string} to @param {string} [node] @returns {Hit} */
 const place = (group, label, is, to, node) =>

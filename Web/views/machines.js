@@ -2,6 +2,7 @@ import { createMachine } from '../actions/cluster.js'
 import { configurationActions } from '../actions/configuration.js'
 import { importVMs } from '../actions/imports.js'
 import { machineActions } from '../actions/machines.js'
+import { useMenuSelection } from '../frame/context-menu.js'
 import { Page } from '../frame/page.js'
 import { h, memo, useDeferredValue, useMemo, useState } from '../parts/element.js'
 import { Grid } from '../parts/grid.js'
@@ -57,6 +58,7 @@ export function Machines() {
   }, [all, cluster.status, state, node, tag, sought])
   const rows = useSteadyOrder({ rows: fitting, columns, sorting, isHeld, nameOf })
   const chosen = all.filter(machine => selected.has(nameOf(machine)))
+  useMenuSelection(chosen.map(nameOf))
 
   return h(Page, {
     title: 'VMs', isFull: true, shell: tag ? `apus vm list --tag ${tag}` : 'apus vm list',

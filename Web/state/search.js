@@ -1,0 +1,40 @@
+import { guestAddresses } from './machines.js'
+
+/** @type {Record<string, string | undefined>} other search terms for an action, by its label */
+const synonyms = {
+  'Shut down…': 'stop shutdown', 'Power off…': 'stop poweroff kill', 'Restart…': 'reboot', 'Migrate…': 'move', 'Back up…': 'backup',
+  'Delete…': 'remove', 'Open console': 'display screen vnc', 'Drain…': 'evacuate maintenance', 'Evict…': 'remove',
+}
+
+/**
+ * Whether all search terms match an action or the name of its VM or node. Verbs match from their first letter, so "start" does not find
+ * "Restart".
+ * @param {string[]} terms in lowercase
+ * @param {string} name
+ * @param {string} label
+ */
+export const matchesAction = (terms, name, label) =>
+  terms.every(term => name.includes(term) || ` ${label.toLowerCase()} ${synonyms[label] ?? ''}`.includes(` ${term}`))
+
+/**
+ * The reported and the configured IP addresses of a VM, and its MAC addresses.
+ * @param {VMStatus} machine
+ */
+export const addressesOf = machine => [
+  ...guestAddresses(machine),
+  ...machine.machine.definition.interfaces.flatMap(({ mac, addresses = [] }) => [mac, ...addresses.map(address => address.split('/')[0])]),
+]
+
+/**
+ * Finds items by a part of their name or by the start of an address. Exact matches come first.
+ * @template Item
+ * @param {string} text in lowercase
+ * @param {Item[]} items
+ * @param {(item: Item) => string} nameOf
+ * @param {(item: Item) => string[]} addressesOf
+ */
+export function search(text, items, nameOf, addressesOf) {
+  const keysOf = (/** @type {Item} */ item) => /[.:]/.test(text) ? [nameOf(item), ...addressesOf(item)] : [nameOf(item)]
+  const matches = items.filter(item => nameOf(item).includes(text) || keysOf(item).some(key => key.startsWith(text)))
+  return [...new Set([...matches.filter(item => keysOf(item).includes(text)), ...matches])]
+}

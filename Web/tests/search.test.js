@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { nameOf } from '../state/machines.js'
+import { addressesOf, matchesAction, search } from '../state/search.js'
+
+test('Actions match by label or synonym, in any order of the terms', () => {
+  const labels = ['Start', 'Restart…', 'Shut down…', 'Power off…', 'Drain…']
+  const cases = {
+    'stop dc1': ['Shut down…', 'Power off…'], 'dc1 start': ['Start'], 'reboot dc': ['Restart…'], 'drain dc1': ['Drain…'], 'stop dc2': [],
+  }
+  for (const [text, expected] of Object.entries(cases)) {
+    assert.deepEqual(labels.filter(label => matchesAction(text.split(' '), 'dc1', label)), expected, text)
+  }
+})
+
+test('Among 1,000 VMs, the exact name or address is the first result', () => {
+  const machines = Array.from({ length: 1000 }, (_, index) => {
+    const mac = `52:54:00:00:0${index >> 8}:${(index & 255).toString(16).padStart(2, '0')}`
+    return {
+      machine: { definition: { name: `vm${index}`, interfaces: [{ mac, addresses: [`2001:db8::${index}`] }] } },
+      guest: { interfaces: [{ mac, addresses: [`10.0.${index >> 8}.${index & 255}/16`] }] },
+    }
+  }).reverse()
+  const find = text => search(text, machines, nameOf, addressesOf).map(nameOf)
+  for (const text of ['vm1', '10.0.0.1', '2001:db8::1', '52:54:00:00:00:01']) assert.equal(find(text)[0], 'vm1', text)
+  assert.equal(find('10.0.1.').length, 256)
+  assert.deepEqual(find('2001'), [])
+})
