@@ -4,6 +4,7 @@ import { route } from '../state/calls.js'
 import { order } from '../state/orders.js'
 import { impactWarnings } from '../state/protection-impact.js'
 import { refusal } from '../state/session.js'
+import { checkAction } from './repositories.js'
 
 /**
  * The actions of the Backups page that need no selected plan.
@@ -15,6 +16,7 @@ export function generalBackupActions(session) {
   return [
     { label: 'Create plan…', key: 'n', to: pageOf('create-backup-plan'), reason },
     { label: 'Restore VM…', key: 'r', run: restoreByName, reason },
+    { label: 'Manage repositories', to: pageOf('repositories') },
     { label: 'Show encryption key', to: pageOf('backup-key'), reason },
   ]
 }
@@ -29,17 +31,13 @@ export function generalBackupActions(session) {
  */
 export function backupActions({ plan: { name, repository }, run }, session, orders, reload) {
   const isUnderWay = run && !run.endedAt ? 'A backup run is in progress.' : undefined
-  const isChecking = orders.some(({ title, problem }) => title === checkTitle(repository) && !problem)
   return [
     [{
       label: 'Back up now', key: 'b', run: () => order(`Starting the backup plan ${name}`, 'POST', route('cluster', 'backups', name, 'run')).then(reload),
       reason: refusal(session, 'operator') ?? isUnderWay,
     }, {
       label: 'Edit plan…', key: 'e', to: pageOf('backups', name, 'edit'), reason: refusal(session, 'administrator'),
-    }, {
-      label: 'Check repository…', run: () => check(repository, reload),
-      reason: refusal(session, 'administrator') ?? (isChecking ? 'A check is in progress.' : undefined),
-    }],
+    }, checkAction(repository, session, orders, reload)],
     [{
       label: 'Remove plan…', run: () => remove(name, repository).then(reload), isDangerous: true, reason: refusal(session, 'administrator'),
     }],
@@ -53,21 +51,6 @@ async function restoreByName() {
   })
   if (name !== undefined) go(pageOf('machines', name.trim(), 'restore'))
 }
-
-/** @param {string} location */
-const checkTitle = location => `Checking the repository ${location}`
-
-/** @param {string} location @param {() => void} reload */
-const check = (location, reload) => ask({
-  title: 'Check the repository?', yes: 'Start check',
-  text: `The check looks for damaged backups in ${location}. It can take hours; keep this browser tab open. The result appears on this page.`,
-  choice: { label: 'Read all data instead of the next part' },
-  submit: ({ isChecked: readsAllData }, { accepted, again }) => {
-    // The node responds only after the check.
-    accepted?.()
-    return order(checkTitle(location), 'POST', route('cluster', 'repositories', 'check'), { location, readsAllData }, { again }).then(reload)
-  },
-})
 
 /** @param {string} name @param {string} repository */
 async function remove(name, repository) {

@@ -136,3 +136,12 @@ export function planRequestOf(form, original) {
     adopts: form.adopts || undefined, replacesRepository: form.replacesRepository || undefined,
   }
 }
+
+/**
+ * Builds the request that adds the repository of a form without a plan.
+ * @param {PlanForm} form
+ */
+export function repositoryRequestOf(form) {
+  const { plan, key, login, proxyLogin } = planRequestOf(form)
+  return { location: plan.repository, s3: plan.s3, key, login, proxyLogin }
+}

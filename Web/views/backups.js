@@ -1,6 +1,6 @@
 import { backupActions, generalBackupActions } from '../actions/backups.js'
 import { Page } from '../frame/page.js'
-import { h, together, useState } from '../parts/element.js'
+import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
@@ -12,6 +12,7 @@ import { retentionOf, scheduleOf } from '../words/backups.js'
 import { bad, good, moving, waiting, warning } from '../words/conditions.js'
 import { counted, grouped } from '../words/numbers.js'
 import { moment } from '../words/times.js'
+import { LastCheck } from './repositories.js'
 
 const pauseBetweenLooks = 5000
 
@@ -50,7 +51,7 @@ export function Backups() {
     chosen && h('section',
       h('h2.subhead', `VMs in ${chosen.plan.name}`),
       h('table',
-        heads({ VM: '', 'Last backup': '', State: '', Verified: '' }),
+        heads({ VM: '', 'Last backup': '', State: '', Verified: '', '': '' }),
         h('tbody', chosen.machines.map(machine => h('tr', { key: machine.name },
           h('th', { scope: 'row' }, h('a', { href: pageOf('machines', machine.name) }, machine.name)),
           h('td', machine.backedUpAt ? moment(machine.backedUpAt) : '-'),
@@ -59,7 +60,10 @@ export function Backups() {
           h('td', !machine.verifiedAt ? '-' : h('div',
             h(ConditionText, { is: machine.verificationProblem ? bad('Verification failed') : good(moment(machine.verifiedAt)) }),
             machine.verificationProblem && h('p.small.quiet', machine.verificationProblem),
-            !refusal(session, 'operator') && h('p', h('button.button', { onClick: () => setPictured(machine.name) }, `Show screenshot of ${machine.name}`)))))))),
+            !refusal(session, 'operator') && h('p', h('button.button', { onClick: () => setPictured(machine.name) }, `Show screenshot of ${machine.name}`)))),
+          h('td', machine.backedUpAt && !refusal(session, 'administrator') && h('a.button.is-slim', {
+            href: pageOf('machines', machine.name, 'verify'), 'aria-label': `Verify backup of ${machine.name}`,
+          }, 'Verify backup…')))))),
       h('p.small.quiet', chosen.configurationProblem ? `The backup of the cluster configuration failed: ${chosen.configurationProblem}`
         : chosen.configurationBackedUpAt && `Last backup of the cluster configuration: ${moment(chosen.configurationBackedUpAt)}.`),
       chosen.machines.some(machine => machine.name === pictured) && h(VerifiedScreen, { key: pictured, machine: pictured })))
@@ -74,10 +78,7 @@ const Repository = ({ status: { plan, repository } }) => h('section',
   h('dl.facts',
     h('dt', 'Location'), h('dd', h('bdi', plan.repository)),
     h('dt', 'Retention'), h('dd', retentionOf(plan)),
-    h('dt', 'Last check'), h('dd', !repository?.checkedAt ? 'Never' : together(
-      h(ConditionText, { is: repository.findings ? bad('Failed') : good('Passed') }),
-      ` (${moment(repository.checkedAt)}, ${repository.checkedPart ? 'part of the data' : 'all data'})`,
-      repository.findings && h('p', h('bdi', repository.findings)))),
+    h('dt', 'Last check'), h('dd', h(LastCheck, { repository })),
     repository?.warnings.map((text, index) => h(React.Fragment, { key: index },
       h('dt', h(ConditionText, { is: warning('Warning') })), h('dd', h('bdi', text))))))
 
@@ -87,7 +88,11 @@ const Repository = ({ status: { plan, repository } }) => h('section',
  */
 function VerifiedScreen({ machine }) {
   const { answer: report, problem } = /** @type {Answer<BackupVerification>} */ (useAnswer(route('machines', machine, 'verification')))
-  if (!report) return h('p.quiet', problem ?? 'Loading…')
+  return report ? h(VerificationScreenshot, { machine, report }) : h('p.quiet', problem ?? 'Loading…')
+}
+
+/** @param {{ machine: string, report: BackupVerification }} props */
+export function VerificationScreenshot({ machine, report }) {
   return h('figure',
     h('figcaption', `Screenshot of the backup of ${machine}, ${grouped(Math.round(report.seconds))} s after it started on ${report.node}`),
     report.screen && h('img', { src: `data:image/png;base64,${report.screen}`, alt: `Screenshot of ${machine}`, style: { maxWidth: '100%' } }))

@@ -14,9 +14,9 @@ import { counted } from '../words/numbers.js'
 const rowsOnMachinePage = 10
 
 /**
- * The address of the form that restores a VM or files from a backup.
+ * The address of the form that restores or verifies a backup.
  * @param {string} name
- * @param {'restore' | 'restore-files'} form
+ * @param {'restore' | 'restore-files' | 'verify'} form
  * @param {KeptBackup} backup
  */
 export const restorePage = (name, form, { id }) => withQuery(pageOf('machines', name, form), new URLSearchParams({ id }))
@@ -62,7 +62,7 @@ function BackupList({ name, limit = Infinity }) {
 /** @param {{ name: string, backup: KeptBackup, machine?: VMStatus, mayRestore: boolean }} props machine: absent for a deleted VM */
 function BackupRow({ name, backup, machine, mayRestore }) {
   const isOfOther = isOfOtherMachine(backup, machine)
-  /** @param {'restore' | 'restore-files'} form @param {string} label */
+  /** @param {'restore' | 'restore-files' | 'verify'} form @param {string} label */
   const link = (form, label) =>
     h('a.button.is-slim', { href: restorePage(name, form, backup), 'aria-label': `${label} from ${backupTime(backup)}` }, `${label}…`)
   return h('tr',
@@ -74,5 +74,5 @@ function BackupRow({ name, backup, machine, mayRestore }) {
       isOfOther && h('p', h(ConditionText, { is: warning('Different VM') })),
       (isOfOther || !machine) && backup.machineID && h('p.small.quiet', `UUID ${backup.machineID}`),
       backup.machine !== name && h('p.small.quiet', `Backed up as ${backup.machine}`)),
-    h('td', mayRestore && h('div.row', link('restore', 'Restore VM'), link('restore-files', 'Restore files'))))
+    h('td', mayRestore && h('div.row', link('restore', 'Restore VM'), link('restore-files', 'Restore files'), link('verify', 'Verify backup'))))
 }

@@ -1,6 +1,7 @@
 import { validate } from '../actions/cluster.js'
+import { createNetwork, networkActions } from '../actions/networks.js'
 import { Page } from '../frame/page.js'
-import { h } from '../parts/element.js'
+import { h, useState } from '../parts/element.js'
 import { Heading } from '../parts/heading.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
@@ -15,14 +16,25 @@ export function Networks() {
   const nodes = [...cluster.nodes.values()]
   const bridges = [...new Set(nodes.flatMap(node => node.facts?.bridges ?? []))].sort(byName)
   const note = 'The cluster network, the VM networks and the bridges of each node.'
-  const actions = [[{ ...validate(session), label: 'Validate networks…' }]]
-  return h(Page, { title: 'Networks', shell: 'apus validate --tests network', actions },
+  const [changes, setChanges] = useState(0)
+  const [name, select] = useState('')
+  /** @type {Answer<NetworkStatus[]>} */
+  const { answer: networks, problem } = useAnswer(route('cluster', 'networks'), changes + useNow(pauseBetweenLooks))
+  const selected = networks?.length === 1 ? networks[0] : networks?.find(({ network }) => network.name === name)
+  const actions = [
+    selected ? networkActions(selected, session, () => setChanges(changes => changes + 1)) : [],
+    [createNetwork(session), { ...validate(session), label: 'Validate networks…' }],
+  ]
+  return h(Page, {
+    title: 'Networks', subject: selected?.network.name, shell: 'apus network list', actions,
+    note: selected || !networks?.length ? undefined : 'Select a VM network to see its actions.',
+  },
     h(Heading, { title: 'Networks', note }),
     h('table.by-node',
       h('thead', h('tr', h('th', 'Network'), nodes.map(node => h('th', { key: node.name }, node.name)))),
       h('tbody', h('tr', h('th', { scope: 'row' }, h('b', 'Cluster')), nodes.map(node =>
         h('td', { key: node.name }, h(ConditionText, { is: node.facts ? good(node.address) : bad(node.address) })))))),
-    h(MachineNetworks, { nodes: nodes.map(node => node.name) }),
+    h(MachineNetworks, { nodes: nodes.map(node => node.name), networks, problem, selected, select }),
     h('section',
       h('h2.subhead', 'Host bridges', h('span.quiet', 'A VM can migrate only to nodes that have its bridges.')),
       bridges.length === 0 ? h('p.quiet', 'No node has a bridge.') : h('table.by-node',
@@ -37,19 +49,21 @@ const pauseBetweenLooks = 5000
 
 /**
  * Those that the cluster describes for all nodes.
- * @param {{ nodes: string[] }} props
+ * @param {{ nodes: string[], networks?: NetworkStatus[], problem?: string, selected?: NetworkStatus, select: (name: string) => void }} props
  */
-function MachineNetworks({ nodes }) {
-  const { answer: networks, problem } = /** @type {Answer<NetworkStatus[]>} */ (useAnswer(route('cluster', 'networks'), useNow(pauseBetweenLooks)))
+function MachineNetworks({ nodes, networks, problem, selected, select }) {
   return h('section',
     h('h2.subhead', 'VM networks', h('span.quiet', 'A VM can migrate only to nodes that have its networks.')),
     !networks && h('p.quiet', problem ?? 'Loading…'),
-    networks?.length === 0 && h('p', 'No VM networks are defined. To create one on all nodes, run: ',
-      h('code', 'apus network add office --uplink bond0 --vlan 20')),
+    networks?.length === 0 && h('p', 'No VM networks are defined.'),
     Boolean(networks?.length) && h('table.by-node',
       h('thead', h('tr', h('th', 'Network'), h('th', 'VMs'), h('th', 'Traffic'), nodes.map(node => h('th', { key: node }, node)))),
       h('tbody', networks?.map(({ network, machines, nodes: reach }) => h('tr', { key: network.name },
-        h('th', { scope: 'row' }, h('b', network.name), h('br'), h('small.quiet', aboutNetwork(network))),
+        h('th', { scope: 'row' },
+          h('label',
+            h('input', { type: 'radio', name: 'network', checked: network === selected?.network, onChange: () => select(network.name) }),
+            ' ', h('b', network.name)),
+          h('br'), h('small.quiet', aboutNetwork(network))),
         h('td', machines.length ? some(machines) : '-'),
         h('td', bandwidth(Object.values(reach).reduce((sum, one) => sum + (one.bytesPerSecond ?? 0), 0))),
         nodes.map(node => h('td', { key: node }, h(ConditionText, { is: networkAt(reach[node]) }),

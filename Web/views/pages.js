@@ -3,6 +3,7 @@ import { machineRefusal } from '../state/session.js'
 import { current } from '../state/store.js'
 import { AddImage } from '../wizards/add-image.js'
 import { AddNode } from '../wizards/add-node.js'
+import { AddRepository } from '../wizards/add-repository.js'
 import { AddCephVolume, AddLocalVolume } from '../wizards/add-backend-volume.js'
 import { ChangeVolume } from '../wizards/change-volume.js'
 import { AddVolume } from '../wizards/add-volume.js'
@@ -22,6 +23,7 @@ import { ImportVMs } from '../wizards/import.js'
 import { Move } from '../wizards/move.js'
 import { MoveDisks } from '../wizards/move-disks.js'
 import { MoveStopped } from '../wizards/move-stopped.js'
+import { NetworkEditor } from '../wizards/network.js'
 import { OwnPassword } from '../wizards/own-password.js'
 import { Policy } from '../wizards/policy.js'
 import { Quorum } from '../wizards/quorum.js'
@@ -38,6 +40,7 @@ import { UpdateHosts } from '../wizards/update-hosts.js'
 import { AddUser, ChangeUser } from '../wizards/user.js'
 import { MakeToken } from '../wizards/user-token.js'
 import { Validate } from '../wizards/validate.js'
+import { VerifyBackup } from '../wizards/verify-backup.js'
 import { AuditLog } from './audit-log.js'
 import { Backups } from './backups.js'
 import { Balance } from './balance.js'
@@ -59,6 +62,7 @@ import { Receivers } from './receivers.js'
 import { Replication } from './replication.js'
 import { Report } from './report.js'
 import { Reports } from './reports.js'
+import { Repositories } from './repositories.js'
 import { ScreenPage } from './screen-page.js'
 import { SerialPage } from './serial-page.js'
 import { Storage } from './storage.js'
@@ -98,6 +102,10 @@ const guarded = {
   'backup-key': ['administrator', 'view the backup encryption key'],
   'machines/restore': ['administrator', 'restore VMs from backups'],
   'machines/restore-files': ['administrator', 'restore files from backups'],
+  'machines/verify': ['administrator', 'verify backups'],
+  'add-repository': ['administrator', 'add backup repositories'],
+  'create-network': ['administrator', 'create networks'],
+  'networks/edit': ['administrator', 'edit networks'],
   balancing: ['administrator', 'configure automatic balancing'],
   'site-token': ['administrator', 'create pairing tokens'],
   'add-site': ['administrator', 'pair sites'],
@@ -167,9 +175,9 @@ export function pageAt([place = '', name, part], query) {
       if (part === 'clone') return h(CloneMachine, { key, name })
       if (part === 'deploy') return h(DeployTemplate, { key, name })
       if (part === 'backups') return h(MachineBackups, { key, name })
-      if (part === 'restore' || part === 'restore-files') {
+      if (part === 'restore' || part === 'restore-files' || part === 'verify') {
         const id = query.get('id') ?? undefined
-        return h(part === 'restore' ? RestoreVM : RestoreFiles, { key: `${key}/${id}`, name, id })
+        return h({ restore: RestoreVM, 'restore-files': RestoreFiles, verify: VerifyBackup }[part], { key: `${key}/${id}`, name, id })
       }
       if (part === 'screen') return h(ScreenPage, { key, name })
       if (part === 'serial') return h(SerialPage, { key, name })
@@ -182,13 +190,16 @@ export function pageAt([place = '', name, part], query) {
     case 'storage':
       if (name && (part === 'grow' || part === 'drain' || part === 'ceph')) return h(ChangeVolume, { key, name, action: part })
       return h(Storage, { volume: name })
-    case 'networks': return h(Networks)
+    case 'networks': return part === 'edit' ? h(NetworkEditor, { key, name }) : h(Networks)
+    case 'create-network': return h(NetworkEditor, { key })
     case 'events': return h(Events)
     case 'receivers': return name ? h(ChangeReceiver, { key, name }) : h(Receivers)
     case 'add-receiver': return h(AddReceiver)
     case 'fencing': return h(FencingOrder)
     case 'backups': return part === 'edit' ? h(PlanEditor, { key, name }) : h(Backups)
     case 'create-backup-plan': return h(PlanEditor, { key })
+    case 'repositories': return h(Repositories)
+    case 'add-repository': return h(AddRepository)
     case 'backup-key': return h(EncryptionKeys)
     case 'replication': return h(Replication)
     case 'rehearsal': return h(RehearsalEditor, { key, name })

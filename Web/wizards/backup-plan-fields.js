@@ -25,12 +25,29 @@ export const PlanFields = props => together(
 
 /** @param {Props} props */
 function RepositoryFields({ form, set, problems, isNew }) {
-  const isS3 = usesS3(form)
   return h('div.fields',
     isNew && h(TextField, {
       label: 'Name', hint: problems.name, value: form.name, set: name => set({ name }),
       attributes: { autoFocus: true, placeholder: 'nightly', 'aria-invalid': 'name' in problems },
     }),
+    h(AccessFields, { form, set, problems }),
+    h(TextField, {
+      label: 'VMs', hint: problems.machines ?? 'Separate names with commas. Leave empty for all VMs, including future ones.',
+      value: form.machines, set: machines => set({ machines }), attributes: { 'aria-invalid': 'machines' in problems },
+    }),
+    h(TextField, {
+      label: 'Tag', hint: problems.tag ?? 'Optional. Limits the plan to VMs with this tag.',
+      value: form.tag, set: tag => set({ tag }), attributes: { 'aria-invalid': 'tag' in problems },
+    }))
+}
+
+/**
+ * The location, login and encryption key of a repository.
+ * @param {Omit<Props, 'isNew'>} props
+ */
+export function AccessFields({ form, set, problems }) {
+  const isS3 = usesS3(form)
+  return together(
     h(TextField, {
       label: 'Repository', value: form.repository, set: repository => set({ repository }),
       hint: problems.repository ?? 'A directory that all nodes mount, rest:https://HOST/PATH, s3:https://HOST/BUCKET or sftp:USER@HOST:/PATH.',
@@ -46,19 +63,11 @@ function RepositoryFields({ form, set, problems, isNew }) {
     h(TextField, {
       label: 'Encryption key', hint: 'Optional. Enter it only for an existing repository that this cluster has no key for.',
       value: form.key, set: key => set({ key }), attributes: secretAttributes,
-    }),
-    h(TextField, {
-      label: 'VMs', hint: problems.machines ?? 'Separate names with commas. Leave empty for all VMs, including future ones.',
-      value: form.machines, set: machines => set({ machines }), attributes: { 'aria-invalid': 'machines' in problems },
-    }),
-    h(TextField, {
-      label: 'Tag', hint: problems.tag ?? 'Optional. Limits the plan to VMs with this tag.',
-      value: form.tag, set: tag => set({ tag }), attributes: { 'aria-invalid': 'tag' in problems },
     }))
 }
 
-/** @param {Props} props */
-const S3Fields = ({ form, set, problems }) => together(
+/** @param {Omit<Props, 'isNew'>} props */
+export const S3Fields = ({ form, set, problems }) => together(
   h('h3', 'S3 settings'),
   h('p', 'These settings apply to all plans of the repository. If you change none of them, the repository keeps its stored settings.'),
   h('div.fields',
