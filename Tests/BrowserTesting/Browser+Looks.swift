@@ -7,6 +7,7 @@ extension Browser {
         public var width: Int64
         public var height: Int64
         public static let desk = Size(width: 1440, height: 900)
+        public static let readme = Size(width: 1440, height: 760)
         public static let phone = Size(width: 390, height: 844)
     }
 
@@ -28,6 +29,16 @@ extension Browser {
     public func forgetCookies(keepingPage: Bool = false) async throws {
         if !keepingPage { try await open("about:blank") }
         try await devTools("Network.clearBrowserCookies")
+    }
+
+    /// Makes downloads fail while `body` runs. In the URL pattern, `*` matches any text.
+    public func blocking(_ pattern: String, during body: () async throws -> Void) async throws {
+        try await devTools("Network.enable")
+        try await devTools("Network.setBlockedURLs", ["urls": .list([.text(pattern)])])
+        var failure: (any Error)?
+        do { try await body() } catch { failure = error }
+        try await devTools("Network.setBlockedURLs", ["urls": .list([])])
+        if let failure { throw failure }
     }
 
     /// Chromium's own protocol.

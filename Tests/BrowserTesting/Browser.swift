@@ -13,7 +13,7 @@ public struct Browser: Sendable {
 
     /// What a control is.
     public enum Kind: String, Sendable {
-        case button, link, field, checkbox, radio, list, option, heading
+        case button, link, field, checkbox, radio, list, option, heading, menuItem
     }
 
     /// Returns when the page, or another part of the one that is open, had the time to be drawn once.
@@ -27,6 +27,17 @@ public struct Browser: Sendable {
     /// - Parameter name: What it is called, or how that begins.
     public func click(_ kind: Kind, _ name: String, within limit: Duration = patience) async throws {
         try await use(kind, name, within: limit) { try await click($0) }
+    }
+
+    /// Opens the context menu of a control.
+    public func rightClick(_ kind: Kind, _ name: String) async throws {
+        try await use(kind, name) { element in
+            let origin = JSONValue.object([ElementReference.CodingKeys.id.rawValue: .text(element.id)])
+            let move = JSONValue.object(["type": "pointerMove", "origin": origin, "x": .integer(0), "y": .integer(0)])
+            let click = ["pointerDown", "pointerUp"].map { JSONValue.object(["type": .text($0), "button": .integer(2)]) }
+            let mouse = JSONValue.object(["type": "pointer", "id": "mouse", "actions": .list([move] + click)])
+            try await driver.order("/actions", ["actions": .list([mouse])])
+        }
     }
 
     /// Writes into a field, in the place of what is there.
@@ -62,7 +73,9 @@ public struct Browser: Sendable {
     public enum Key: String, Sendable {
         case control = "\u{E009}"
         case delete = "\u{E017}"
+        case down = "\u{E015}"
         case enter = "\u{E007}"
+        case escape = "\u{E00C}"
         case f6 = "\u{E036}"
         case tab = "\u{E004}"
     }

@@ -9,6 +9,7 @@ const kinds = {
   radio: 'input[type="radio"]',
   list: 'select',
   option: '[role="option"]',
+  menuItem: '[role="menuitem"]',
   heading: 'h1, h2, h3',
 }
 

@@ -57,6 +57,14 @@ extension ConsoleTests {
                 try await browser.picture("damaged repository")
                 try await stage.open("machines/web1")
                 try await browser.see(row: "nightly", "Damaged")
+
+                try await stage.open("repositories")
+                try await browser.see("Damaged backups")
+                try await browser.click(.button, "Delete damaged backups…")
+                try await browser.write("delete", into: "Type")
+                try await browser.click(.button, "Delete")
+                try await browser.wait(
+                    until: "the damaged backups are deleted", within: .seconds(90), "!document.body.innerText.includes('Damaged backups')")
             }
         }
 
@@ -116,9 +124,42 @@ extension ConsoleTests {
             }
         }
 
+        @Test("a backup is verified, and its repository is removed and added again", .timeLimit(.minutes(8)))
+        func verificationAndRepositories() async throws {
+            try await withPlan(expecting: ["/repositories - Failed to load resource"]) { stage, browser in
+                try await browser.click(.link, "Verify backup of web1")
+                try await browser.write("9", into: "Port")
+                try await browser.write("1", into: "Timeout")
+                try await browser.click(.button, "Start verification")
+                try await browser.see("Verification failed", within: .seconds(90))
+                try await browser.see("Screenshot of the backup of web1")
+                try await stage.open("machines/web1/backups")
+                try await browser.click(.link, "Verify backup from")
+                try await browser.click(.button, "Start verification")
+                try await browser.see("Verification passed", within: .seconds(180))
+
+                try await stage.open("backups")
+                try await browser.click(.link, "Manage repositories")
+                try await browser.see("The repository is used by nightly.")
+                _ = try await stage.client("n1").call(Endpoints.removeBackupPlan, BackupPlanName(unchecked: "nightly"))
+                try await browser.click(.button, "Remove repository…")
+                try await browser.write("remove", into: "Type")
+                try await browser.click(.button, "Remove")
+                try await browser.see("The cluster has no backup repository.")
+                try await browser.click(.link, "Add repository…")
+                try await browser.write(folder + "/missing", into: "Repository")
+                try await browser.click(.button, "Add repository")
+                try await browser.wait(until: "the form shows the error", "document.querySelector('.body .refused')")
+                try await browser.write(repository, into: "Repository")
+                try await browser.write(stage.client("n1").call(Endpoints.backupKey).key.exposed, into: "Encryption key")
+                try await browser.click(.button, "Add repository")
+                try await browser.see(row: repository, "None")
+            }
+        }
+
         /// Runs `body` on the Backups page, with a plan that has backed up web1.
-        private func withPlan(_ body: (ConsoleStage, Browser) async throws -> Void) async throws {
-            try await story { stage, browser in
+        private func withPlan(expecting expected: [String] = [], _ body: (ConsoleStage, Browser) async throws -> Void) async throws {
+            try await story(expecting: expected) { stage, browser in
                 try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
                 defer { try? FileManager.default.removeItem(atPath: folder) }
                 try await stage.machine("web1")

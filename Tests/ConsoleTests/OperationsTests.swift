@@ -12,7 +12,7 @@ extension ConsoleTests {
     @Suite struct OperationsTests {
         @Test("a VM is converted, paused, saved, reset, restarted and reverted", .timeLimit(.minutes(8)))
         func power() async throws {
-            try await story(expecting: ["/snapshots - Failed to load resource", "Failed when connecting"]) { stage, browser in
+            try await story(expecting: ["/snapshots - Failed to load resource"]) { stage, browser in
                 let name = try await create("daily", isThin: false, stage)
                 try await stage.visit("machines/daily")
                 try await browser.click(.link, "Convert disks…")

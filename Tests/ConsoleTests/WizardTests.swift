@@ -58,8 +58,11 @@ extension ConsoleTests {
                 try await browser.see("n4 is a standalone node")
                 try await browser.picture("no cluster")
                 try await browser.click(.link, "Create cluster…")
+                // An invalid token blocks the step, and a valid one counts without Add.
+                try await browser.write("n5", into: "Join token")
+                try await browser.click(.button, "Next")
+                try await browser.see("Invalid join token.")
                 try await browser.write(stage.word(of: "n5"), into: "Join token")
-                try await browser.click(.button, "Add")
                 try await browser.click(.button, "Next")
                 try await browser.click(.radio, "Skip validation")
                 try await browser.click(.button, "Next")

@@ -93,6 +93,12 @@ struct ConsoleStage: Sendable {
 
     private func hex(_ number: UInt8) -> String { (number < 16 ? "0" : "") + String(number, radix: 16) }
 
+    /// The IPv4 address that the lab guest derives from its MAC address. The prefix length is 16.
+    func guestAddress(of name: String) async throws -> String {
+        let mac = try await client("n1").machine(VMName(unchecked: name)).machine.definition.interfaces[0].mac.bytes
+        return "10.77.\(mac[4]).\(mac[5])"
+    }
+
     func owner(of machine: String) async throws -> String {
         try #require(try await client("n1").machine(VMName(unchecked: machine)).owner).rawValue
     }

@@ -12,6 +12,7 @@ struct Page: CustomStringConvertible, Sendable {
         "add-volume", "create-backup-plan", "machines/web1/backups",
         "add-image", "networks", "events", "reports", "validate", "users", "users/anna/change", "users/anna/token", "add-user", "receivers",
         "add-receiver", "password", "maintenance", "update-hosts", "restore", "machines/nobody",
+        "create-network", "repositories", "add-repository", "machines/web1/verify",
         "tasks", "audit", "what-if?nodes=n2", "balancing", "apply", "machines/web1/convert-disks",
         "replication", "replicate", "rehearsal", "site-token", "add-site", "site-move", "site-failover",
     ].map { Page(address: $0) }

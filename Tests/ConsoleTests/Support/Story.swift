@@ -25,12 +25,17 @@ func story(
         expected + [
             // A page that is opened asks who is signed in, and may hear: nobody.
             "/v1/session - Failed to load resource: the server responded with a status of 401",
-            // A VM can stop while its page connects to the screen. The browser logs the refusal, and noVNC adds a line.
+            // A VM can stop while its page connects to the screen. The browser logs the refusal.
             "/screen' failed: Error during WebSocket handshake: Unexpected response code: 409",
-            "Failed when connecting: Connection closed (code: 1006)",
             // If it stops during the handshake, the node closes the connection instead.
             "Failed when connecting: Connection closed (code: 1000, reason: The VM was stopped.)",
         ]
-    let complaints = try await browser.complaints().filter { line in !usual.contains { line.contains($0) } }
+    var lines = try await browser.complaints()
+    // noVNC repeats each failed WebSocket, whose own line has the cause. Any other failure of noVNC fails the test.
+    for line in lines where line.contains("/screen' failed") {
+        let repetition = lines.firstIndex { $0.contains("Failed when connecting: Connection closed (code: 1006)") }
+        if let repetition { lines.remove(at: repetition) }
+    }
+    let complaints = lines.filter { line in !usual.contains { line.contains($0) } }
     #expect(complaints.isEmpty)
 }

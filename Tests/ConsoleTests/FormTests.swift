@@ -1,0 +1,86 @@
+import BrowserTesting
+import ClusterAPI
+import ClusterModel
+import NodeClient
+import Testing
+
+extension ConsoleTests {
+    /// The high availability form, and failures of the display.
+    @Suite struct FormTests {
+        @Test("arrow keys select one dependency, and the last possible owner stays", .timeLimit(.minutes(8)))
+        func policy() async throws {
+            try await story { stage, browser in
+                for name in ["web2", "web3"] {
+                    try await stage.machine(name)
+                    try await stage.stop(name)
+                }
+                try await stage.machine("web1")
+                try await stage.visit("machines/web1/policy")
+                try await browser.click(.field, "Affinity group")
+                try await browser.tab(to: "Start after")
+                for _ in 1...2 { try await browser.press(.down) }
+                try await browser.click(.button, "Add another VM")
+                try await browser.wait(
+                    until: "one dependency is listed", "document.querySelectorAll('.hint [aria-label^=Remove]').length === 1")
+
+                for node in try await stage.client("n1").nodes() where node.name.rawValue != "n1" {
+                    try await browser.click(.checkbox, "Possible owner \(node.name)")
+                }
+                try await browser.see("A VM needs at least one possible owner.")
+                try await browser.wait(until: "n1 cannot be cleared", "find('checkbox', 'Possible owner n1').matches(':checked:disabled')")
+            }
+        }
+
+        @Test("the page of a VM shows the result of its readiness check", .timeLimit(.minutes(8)))
+        func readiness() async throws {
+            try await story { stage, browser in
+                try await stage.machine("web1")
+                let address = try await stage.guestAddress(of: "web1")
+                try await stage.visit("machines/web1/policy")
+                try await browser.choose("A TCP port", from: "Ready when")
+                try await browser.write("\(address):9", into: "Port")
+                try await browser.see("This check fails if the guest has no default gateway.")
+                try await browser.click(.button, "Save")
+                try await browser.see("Not ready")
+                try await browser.see("This check fails if the guest has no default gateway.")
+
+                // With the prefix length, the response of the guest reaches the node.
+                try await browser.click(.link, "High availability…")
+                try await browser.write("\(address)/16:9", into: "Port")
+                try await browser.click(.button, "Save")
+                try await browser.see("Port 9 of web1 is closed.", within: .seconds(120))
+                try await browser.click(.link, "High availability…")
+                try await browser.choose("The guest agent", from: "Ready when")
+                try await browser.click(.button, "Save")
+                try await browser.see("Ready The guest agent of web1 has responded.", within: .seconds(120))
+                _ = try await stage.client("n1").call(Endpoints.setPolicy, VMName(unchecked: "web1"), body: MachinePolicy())
+            }
+        }
+
+        @Test("the display reports a failed download or connection, and recovers", .timeLimit(.minutes(8)))
+        func display() async throws {
+            try await story(expecting: ["/websock.js", "/missing/screen' failed"]) { stage, browser in
+                let isConnected = "usable('button', 'Ctrl-Alt-Del')"
+                try await stage.machine("web1")
+                try await browser.blocking("*/websock.js") {
+                    try await stage.visit("machines/web1/screen")
+                    try await browser.see("The browser could not load noVNC.")
+                }
+                try await browser.click(.button, "Reload page")
+                try await browser.wait(until: "the display is connected", isConnected)
+
+                try await stage.open("machines")
+                let redirect = """
+                    Boolean(window.WebSocket = new Proxy(WebSocket, {
+                      construct: (Socket, [url]) => new Socket(window.isRepaired ? url : url.replace('/web1/', '/missing/')),
+                    }))
+                    """
+                let _: Bool = try await browser.value(redirect)
+                try await stage.open("machines/web1/screen")
+                try await browser.see("The connection to the display failed.")
+                let _: Bool = try await browser.value("window.isRepaired = true")
+                try await browser.wait(until: "the display is connected again", isConnected)
+            }
+        }
+    }
+}
