@@ -63,6 +63,23 @@ final class ImporterTests: Sendable {
         #expect(record.isExpired(at: .distantFuture))
     }
 
+    @Test("A cutover is overdue after 10 minutes, plus the shutdown timeout if the source is locked")
+    func overdueCutover() async throws {
+        let request = try request()
+        var record = ImportRecord(
+            request: request, creation: try await planner.plan(request).creation, life: ImportLife(.warm), user: "anna")
+        let date = Date(timeIntervalSince1970: 1_000_000)
+        record.cutoverRequestedAt = date
+        record.cutover = CutoverRequest(timeoutSeconds: 60)
+        let cases: [(Double, Bool, Bool)] = [
+            (600, false, false), (601, false, true), (660, true, false), (661, true, true), (-601, false, true),
+        ]
+        for (age, isLocked, isOverdue) in cases {
+            record.life.mayBeLocked = isLocked
+            #expect(record.isCutoverOverdue(at: date.addingTimeInterval(age)) == isOverdue, "\(age)")
+        }
+    }
+
     @Test("Only the confirmed host key is trusted, with the fingerprint that OpenSSH prints")
     func keys() async throws {
         let access = planner.access

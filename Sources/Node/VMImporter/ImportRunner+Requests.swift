@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Foundation
 import MachineRules
 import NodeContext
 import SourceDisks
@@ -18,7 +19,11 @@ extension ImportRunner {
         let state = try await target.currentState()
         if request.start != false { try await requireStartable(in: state) }
         try requireReady()
-        try update { ($0.cutover, $0.life.phase, $0.life.failure) = (request, .cuttingOver, nil) }
+        try update { record in
+            (record.cutover, record.life.phase, record.life.failure) = (request, .cuttingOver, nil)
+            record.cutoverRequestedAt = Date()
+        }
+        isCutoverResumed = false
     }
 
     private func requireReady() throws(APIError) {

@@ -16,6 +16,14 @@ struct SourceChanged: Error, CustomStringConvertible {
     var description: String { "A disk of the source VM was added, removed, moved or resized. Undo that change, or import the VM again." }
 }
 
+/// The service has resumed a cutover too late to shut down the source VM.
+struct CutoverExpired: Error, CustomStringConvertible {
+    var description: String {
+        "The request expired, because the node service restarted and did not resume it within "
+            + "\(ImportRecord.cutoverValidityMinutes) minutes. Request the cutover again."
+    }
+}
+
 /// The steps of an import.
 extension ImportRunner {
     /// - Returns: Whether the source is off, and the disks match it.
@@ -101,11 +109,16 @@ extension ImportRunner {
 
     private func cutOver() async throws -> Bool {
         job.report(JobProgress(step: "Preparing the cutover"))
+        if isCutoverResumed, record.isCutoverOverdue(at: Date()) {
+            guard record.life.mayBeLocked else { throw CutoverExpired() }
+            // If the source is already off, completing the cutover ends the downtime.
+            if try await source.describe().state == .running { throw CutoverExpired() }
+        }
         if !record.life.mayBeLocked { try await requireSameDisks() }
         let disks = try await openDisks()
         try Task.checkCancellation()
         try update { $0.life.mayBeLocked = true }
-        let timeout = Duration.seconds(record.cutover?.timeoutSeconds ?? CutoverRequest.defaultTimeoutSeconds)
+        let timeout = Duration.seconds(record.shutdownTimeoutSeconds)
         let outcome = try await transfer.cutOver(
             to: disks, shutdownTimeout: timeout, force: record.cutover?.force == true, progress: progressHandler)
         log(outcome)

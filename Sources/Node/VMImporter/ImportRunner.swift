@@ -30,6 +30,8 @@ actor ImportRunner: NodeComponent {
     /// The delay that the last pass asks for.
     var syncInterval = Duration.zero
     var poweredOffAt: ContinuousClock.Instant?
+    /// Whether the cutover was requested before this service started.
+    var isCutoverResumed: Bool
     private var failures = 0
     private var isStarted = false
     private var attempt: Task<Bool, any Error>?
@@ -39,6 +41,7 @@ actor ImportRunner: NodeComponent {
         self.tools = tools
         id = record.id
         name = record.name
+        isCutoverResumed = record.life.phase == .cuttingOver
         target = ImportTarget(record.creation, importID: record.id, machines: tools.machines)
         job = Job(
             .vmImport, id: record.id, subject: record.name.rawValue, title: "Importing \(record.name)",
@@ -172,7 +175,8 @@ actor ImportRunner: NodeComponent {
         let reason = "\(cause)"
         failures += 1
         logger.warning("a step of an import failed", metadata: ["vm": "\(name)", "step": "\(step)", "error": "\(reason)"])
-        let isFinal = cause is SourceChanged || (cause as? SourceError)?.kind == .shutdownTimeout || (step == .release && record.isForced)
+        let isObsolete = cause is SourceChanged || cause is CutoverExpired
+        let isFinal = isObsolete || (cause as? SourceError)?.kind == .shutdownTimeout || (step == .release && record.isForced)
         let limit = isFinal ? 1 : record.life.attemptLimit(of: step, isTransient: isTransient(cause, in: step))
         if let limit, failures >= limit {
             (failures, problem) = (0, nil)

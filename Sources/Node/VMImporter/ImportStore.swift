@@ -18,6 +18,7 @@ struct ImportRecord: Codable, Hashable, Sendable {
     var startedAt = Date()
     var endedAt: Date?
     var cutover: CutoverRequest?
+    var cutoverRequestedAt: Date?
     var cutoverSeconds: Double?
     /// Whether a canceled import ends even if the source host cannot be cleaned up.
     var isForced = false
@@ -25,6 +26,17 @@ struct ImportRecord: Codable, Hashable, Sendable {
     var warnings: [String] = []
 
     var name: VMName { creation.definition.name }
+
+    /// How long a restarted service can still execute a cutover request.
+    static let cutoverValidityMinutes = 10
+
+    var shutdownTimeoutSeconds: Int { cutover?.timeoutSeconds ?? CutoverRequest.defaultTimeoutSeconds }
+
+    /// Whether it is too late to shut down the source. A locked source may be shutting down, so it also gets the shutdown timeout.
+    func isCutoverOverdue(at now: Date) -> Bool {
+        let seconds: Int = Self.cutoverValidityMinutes * 60 + (life.mayBeLocked ? shutdownTimeoutSeconds : 0)
+        return abs(now.timeIntervalSince(cutoverRequestedAt ?? startedAt)) > Double(seconds)
+    }
 
     /// Whether the import can leave the list. A locked source needs the record for a rollback.
     func isExpired(at now: Date) -> Bool {
