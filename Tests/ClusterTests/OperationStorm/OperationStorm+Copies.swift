@@ -6,6 +6,33 @@ import LabTesting
 import NodeClient
 
 extension StormCall {
+    var hasOwnBackups: Bool { storm.backups.contains { $0.vm == vm.name } }
+
+    /// Restores a backup over the VM. After a success, the disks must have the step of the backup and no earlier snapshot.
+    func restoreInPlace() async throws {
+        let backup = pick(storm.backups.filter { $0.vm == vm.name })
+        let steps: ClosedRange<Int> = backup.step...backup.step + 2
+        let oldSnapshots = snapshots
+        vm.allow([.stops, .starts, .reboots])
+        vm.allowRevert(to: steps)
+        guard try await apus("backup restore \(vm) --id \(backup.id) --in-place --yes \(pick(["", "--stopped"]))") else {
+            // The owner can still be working, and a failed exchange keeps the staging VM.
+            storm.cleanups.append { [self] in
+                try await storm.waitForTasks { $0.title.hasSuffix("in place") }
+                try await storm.purgeUnmodeledVM("\(vm)-restore")
+            }
+            return
+        }
+        for name in oldSnapshots { vm.snapshots[name]?.wasRemoved = true }
+        afterRound { [self] in
+            // A revert resets the observed steps.
+            guard storm.statuses[vm.name] != nil, storm.calls["revert"]?.vm !== vm else { return }
+            let observed: Set<Int> = vm.stepsSinceRevert ?? []
+            if steps.contains(vm.steps.lowerBound) || !observed.isDisjoint(with: steps) { return }
+            throw Unexpected("The in-place restore succeeded, but \(vm) did not return to step \(backup.step).")
+        }
+    }
+
     /// Verifies and deletes a backup to files. It is complete if its definition exists, even if the command failed.
     func verifyFileBackup(in directory: String) throws {
         if succeeded || FileManager.default.fileExists(atPath: "\(directory)/\(vm).yaml") {
@@ -48,6 +75,9 @@ extension StormCall {
 }
 
 extension OperationStorm {
+    /// Whether an in-place restore can undo other changes of this round to a VM.
+    func isRestoringInPlace(_ vm: VMModel) -> Bool { calls["restore-in-place"]?.vm === vm }
+
     /// Verifies all recovery points. No cycle may run meanwhile, because a new point replaces the previous one.
     func verifyRecoveryPoints(of vm: VMModel) async throws {
         for point in try await sites.dr.client().call(Endpoints.recoveryPoints, vm.name) {

@@ -84,6 +84,7 @@ extension OperationStorm {
         // A repair fails if its operation was rejected. The next line and the verification check the result.
         for repair in repairs { _ = try await attempt(repair, on: lab.nodes[0]) }
         if hasFault || !repairs.isEmpty { try await sites.hq.stage.settle() }
+        while !cleanups.isEmpty { try await cleanups.removeFirst()() }
     }
 
     /// Waits until a node has sent more data to the SAN. Unlike a fixed delay, this reaches the same stage of a copy on a busy host.

@@ -135,6 +135,7 @@ extension OperationStorm {
 
         let snapshots = try await sites.hq.client().call(Endpoints.snapshots, vm.name)
         let names = snapshots.map(\.name.rawValue)
+        if isRestoringInPlace(vm) { for name in vm.snapshots.keys { vm.snapshots[name]?.mayBeRemoved = true } }
         for (name, presence) in vm.snapshots where !presence.allows(exists: names.contains(name)) {
             throw Unexpected("\(vm) has the snapshots \(names), but the model has \(presence) for \(name).")
         }

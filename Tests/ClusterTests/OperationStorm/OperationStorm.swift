@@ -23,6 +23,8 @@ final class OperationStorm {
     let settings: StormSettings
     /// Holds images, definitions and backups. All nodes can access it.
     let directory: String
+    /// The source of warm imports; nil unless they are selected.
+    let sourceHost: LabSourceHost?
     private(set) var volumeIDs: [String: DiskID] = [:]
     var statistics = StormStatistics()
 
@@ -48,11 +50,14 @@ final class OperationStorm {
     var hasFault = false
     /// Commands that end the maintenance of nodes and volumes.
     var repairs: [String] = []
+    /// Remove VMs that the model does not contain. They run after the repairs.
+    var cleanups: [@MainActor () async throws -> Void] = []
     var checks: [@MainActor () async throws -> Void] = []
 
     var kernel = ""
 
-    init(_ sites: TwoSites, settings: StormSettings, directory: String) {
+    init(_ sites: TwoSites, settings: StormSettings, directory: String, sourceHost: LabSourceHost? = nil) {
+        self.sourceHost = sourceHost
         (self.sites, self.settings, self.directory) = (sites, settings, directory)
     }
 
@@ -90,6 +95,7 @@ final class OperationStorm {
         try await lab.makeVolume(lun: 3, label: "csv2")
         try await sites.dr.apus("site set hq --volume csv1=csv1 --volume csv2=csv1")
         for label in Self.volumes { volumeIDs[label] = try await volume(label)?.id }
+        try await connectSourceHost()
         let capacity = try await freeByteCount()
         var generator = SeededGenerator(seed: settings.seed)
         try await replenish(round: 0, seed: generator.next())
@@ -144,7 +150,9 @@ final class OperationStorm {
         }
         while vms.count < 3 {
             let vm = addVM("vm\(round)-\(vms.count)", disks: DiskModel(image: image))
-            try await require("vm create \(try definition(of: "\(vm)", isThin: vms.count != 2)) --image \(image)")
+            let bus: DiskBus? = vms.count == 3 ? generator.pick([DiskBus.sata, DiskBus.pvscsi]) : nil
+            let file = try definition(of: "\(vm)", isThin: vms.count != 2, emulatedBus: bus)
+            try await require("vm create \(file) --image \(image)")
             vm.presence.wasCreated = true
         }
         for vm in vms.filter({ !$0.isRunning }).shuffled(using: &generator).dropFirst(vms.count - 2) {
@@ -159,6 +167,22 @@ final class OperationStorm {
         vms.removeAll { $0 === vm }
         if !vm.isStopped { try await require("vm stop \(vm) --force") }
         try await require("vm delete \(vm) --yes --purge")
+    }
+
+    /// Purges a stopped VM that the model does not contain, if it exists.
+    func purgeUnmodeledVM(_ name: String) async throws {
+        try await wait(for: "the removal of \(name)") {
+            guard try await sites.hq.status(of: VMName(unchecked: name)) != nil else { return [] }
+            return try await attempt("vm delete \(name) --yes --purge", on: lab.nodes[0]) ? [] : ["the deletion was rejected"]
+        }
+    }
+
+    /// Waits for the end of the selected tasks.
+    func waitForTasks(where isSelected: (ClusterTask) -> Bool = { _ in true }) async throws {
+        try await wait(for: "running tasks") {
+            let tasks: [ClusterTask] = try await sites.hq.client().call(Endpoints.tasks)
+            return tasks.filter { $0.endedAt == nil && isSelected($0) }.map(\.title)
+        }
     }
 
     private func removeImage(_ name: String) async throws {
@@ -189,8 +213,10 @@ final class OperationStorm {
     func imageFile(_ name: String) -> URL { URL(filePath: "\(directory)/\(name).img") }
 
     /// Writes a definition file and returns its path.
-    func definition(of name: String, isThin: Bool) throws -> String {
-        let text = """
+    ///
+    /// - Parameter emulatedBus: Adds a disk on this bus and an emulated adapter. The guest has no drivers for them.
+    func definition(of name: String, isThin: Bool, emulatedBus: DiskBus? = nil) throws -> String {
+        var text = """
             name: \(name)
             memory: 32 MiB
             maxMemory: 160 MiB
@@ -200,6 +226,10 @@ final class OperationStorm {
               - { name: root, size: \(DiskModel.rootMiB) MiB, thin: \(isThin) }
               - { name: data, size: \(DiskModel.dataMiB) MiB, thin: \(isThin) }
             """
+        if let emulatedBus {
+            text += "\n  - { name: extra, size: 8 MiB, thin: \(isThin), bus: \(emulatedBus.rawValue) }"
+            text += "\nnetworks: [{ name: lan, bridge: br0, model: \(emulatedBus == .sata ? "e1000e" : "vmxnet3") }]"
+        }
         let path = "\(directory)/\(name).yaml"
         try Data(text.utf8).write(to: URL(filePath: path))
         return path

@@ -15,8 +15,13 @@ struct OperationStormTests {
         let directory = "/tmp/apus-storm-\(UUID().uuidString.prefix(8))"
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: directory) }
-        try await TwoSites.run(hq: settings.storage.usualNodeCount, dr: 1, storage: settings.storage) {
-            try await OperationStorm($0, settings: settings, directory: directory).run()
+        try await TwoSites.run(hq: settings.storage.usualNodeCount, dr: 1, storage: settings.storage) { sites in
+            guard settings.includes("warm-import") else {
+                return try await OperationStorm(sites, settings: settings, directory: directory).run()
+            }
+            try await LabSourceHost.with(in: sites.hq.lab) { host in
+                try await OperationStorm(sites, settings: settings, directory: directory, sourceHost: host).run()
+            }
         }
     }
 }

@@ -56,7 +56,7 @@ final class StormCall {
     func apus(_ arguments: String, expecting isApplied: @escaping (VMStatus) -> Bool) async throws {
         guard try await apus(arguments) else { return }
         afterRound { [self] in
-            guard let status = storm.statuses[vm.name], !isApplied(status) else { return }
+            guard !storm.isRestoringInPlace(vm), let status = storm.statuses[vm.name], !isApplied(status) else { return }
             throw Unexpected("`apus \(arguments)` succeeded, but had no effect: \(status)")
         }
     }

@@ -28,6 +28,7 @@ struct StormOperation {
 
     static let onImages: [Self] = [
         importVM,
+        Self("warm-import", isLong: true) { try await $0.importRunningVM() },
         Self("add-image", isLong: true) { call in
             let name = "image\(call.id)"
             let file = try call.storm.addImage(name)
@@ -181,6 +182,7 @@ struct StormOperation {
             let arguments = "backup restore \(backup.vm) --id \(backup.id) --as vm\(call.id) \(option)"
             try await call.create(arguments, disks: backup.disks, effects: option.isEmpty ? [.starts] : []) { backup.step...backup.step }
         },
+        Self("restore-in-place", isLong: true, when: \.hasOwnBackups) { try await $0.restoreInPlace() },
         Self("replicate", when: \.vm.isReplicated) { call in
             guard try await call.apus("replica sync \(call.vm)") else { return }
             call.afterRound { try await call.storm.verifyRecoveryPoint(of: call.vm, capturedAfter: call.startedAt) }
