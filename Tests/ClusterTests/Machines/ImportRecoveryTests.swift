@@ -63,6 +63,32 @@ struct ImportRecoveryTests {
         }
     }
 
+    @Test("an old cutover request expires at a service restart, and can be repeated", .timeLimit(.minutes(10)))
+    func expiry() async throws {
+        try await withReadyImport { shell, host in
+            let node = shell.lab.nodes[0]
+            // The cut link holds the first cutover before the lock. The second one locks the source and waits for its shutdown.
+            for isLocked in [false, true] {
+                if !isLocked { try await host.cutLink() }
+                try await shell.run("apus import cutover web --yes --detach")
+                if isLocked {
+                    try await host.run("until virsh dumpxml --inactive web | grep -q this-vm-was-moved-to-apus; do sleep 0.5; done")
+                }
+                let processes = Set(node.member.processes(named: "apusd"))
+                try await shell.run(#"sed -i -E 's/("cutoverRequestedAt":)[0-9.]+/\10/' /var/lib/apus/imports/*.json"#)
+                node.signal(SIGKILL, processesNamed: "apusd")
+                if !isLocked { try await host.restoreLink() }
+                try #require(await eventually(within: 30) { processes.isDisjoint(with: node.member.processes(named: "apusd")) })
+                try await node.waitForService(seconds: 90)
+                try #require(await eventually(within: 120, every: 500) { try await status(shell).phase == .ready })
+                let problem = try await status(shell).problem ?? ""
+                #expect(problem.contains("The request expired"))
+                try await host.run("virsh domstate web | grep paused; ! virsh dumpxml --inactive web | grep this-vm-was-moved-to-apus")
+            }
+            try await shell.run("apus import cutover web --yes --timeout 1 --force")
+        }
+    }
+
     private func status(_ shell: ShellLab) async throws -> ImportStatus { try await shell.client.call(Endpoints.importStatus, "web") }
 
     /// Runs `body` when the first node has made the first copy of the VM `web`.

@@ -36,10 +36,23 @@ struct TemplateLabTests {
         }
     }
 
-    private func withLab(_ body: (ShellLab) async throws -> Void) async throws {
+    @Test("A deployment that fills the volume keeps its complete VMs, and can be continued", .timeLimit(.minutes(10)))
+    func partialFailure() async throws {
+        try await withLab(volumeGiB: 1) { shell in
+            try await shell.createMachine("base", mebibytes: 2)
+            try await shell.run("apus vm set base template=yes")
+            try await shell.refuse("apus vm deploy base web --count 2 --disk-size 520M", with: "Created: web1. Not created: web2.")
+            try await shell.refuse("apus vm show web2", with: "no VM web2")
+            try await shell.run("apus vm backup web1 \(shell.folder)/out; cmp -n 2M base.img out/web1-root.img")
+            try await shell.run("apus vm start web1; apus vm deploy base web2")
+            try await shell.compare("web2", with: "base")
+        }
+    }
+
+    private func withLab(volumeGiB: UInt64 = 8, _ body: (ShellLab) async throws -> Void) async throws {
         let folder = "/tmp/apus-templates-\(UUID().uuidString.prefix(8))"
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await ShellLab.with(in: folder, body)
+        try await ShellLab.with(in: folder, csvGiB: volumeGiB, body)
     }
 }

@@ -82,6 +82,48 @@ struct SiteReplicationTests {
         }
     }
 
+    @Test("The replica follows a stopped and a live in-place restore", .timeLimit(.minutes(20)))
+    func inPlaceRestore() async throws {
+        let repository = "/tmp/apus-restore-\(UUID().uuidString.prefix(8))"
+        defer { try? FileManager.default.removeItem(atPath: repository) }
+        try await TwoSites.run { sites in
+            let (hq, dr) = (sites.hq, sites.dr)
+            let guest = try await sites.guest(1) { $0.disks.append(VMDisk(name: "idle", byteCount: 16 << 20)) }
+            try await guest.waitForWrites(at: hq)
+            try await hq.apus("vm stop web1")
+            let early = try await guest.verifyDisks(at: hq).last
+            try await hq.apus("backup add nightly web1 --to \(repository) --no-verify")
+            try await hq.apus("backup run nightly")
+            let backup = try #require(await hq.client().call(Endpoints.keptBackups, guest.name).first).id
+            let restore = "backup restore web1 --id \(backup) --in-place --yes"
+            // The guest never writes to this disk, so only a comparison can remove the marker from the replica.
+            let marker = Data("marker".utf8)
+            try await guest.withExtent("idle", at: hq) { file, _ in try file.write(contentsOf: marker) }
+            try await hq.apus("vm start web1")
+            try await guest.waitForWrites(at: hq)
+            try await guest.replicate(every: "1h")
+            try #require(await guest.content(of: "idle", at: dr).starts(with: marker))
+
+            try await hq.apus(restore)
+            try #require(await eventually(within: 180, every: 500) { try await hq.client().machine(guest.name).machine.origin == nil })
+            for _ in 0..<2 {
+                let written = try await guest.waitForWrites(at: hq)
+                try await hq.apus("replica sync web1")
+                #expect(try await guest.verifyDisks(at: dr).last >= written)
+            }
+            #expect(try await !guest.content(of: "idle", at: dr).starts(with: marker))
+
+            // This restore also makes a disk smaller than its replica.
+            try await hq.apus("vm set web1 disk.idle=32M")
+            try await hq.apus("replica sync web1")
+            try await hq.apus(restore + " --stopped")
+            try await hq.apus("replica sync web1")
+            #expect(try await guest.verifyDisks(at: dr).last == early)
+            for disk in ["root", "idle"] { try await guest.expectEqualContent(of: disk) }
+            try await guest.verifyPoint(at: dr)
+        }
+    }
+
     @Test("A slow transfer blocks no operation, and an offline revert is replicated", .timeLimit(.minutes(15)))
     func operations() async throws {
         try await TwoSites.run { sites in
