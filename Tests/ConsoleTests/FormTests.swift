@@ -31,6 +31,28 @@ extension ConsoleTests {
             }
         }
 
+        @Test("the cloud-init settings of a VM and of a template can be edited", .timeLimit(.minutes(8)))
+        func cloudInit() async throws {
+            try await story { stage, browser in
+                try await stage.machine("web1")
+                try await stage.stop("web1")
+                try await stage.visit("machines/web1/cloud-init")
+                try await browser.click(.checkbox, "Use cloud-init")
+                try await browser.write("anna", into: "Guest account")
+                try await browser.click(.button, "Save")
+                try await browser.click(.button, "Convert to template…")
+                try await browser.click(.button, "Convert")
+                try await browser.see("Deploy VMs…")
+                try await browser.click(.link, "Edit cloud-init…")
+                try await browser.write("ben", into: "Guest account")
+                try await browser.click(.button, "Save")
+                try await browser.see("Deploy VMs…")
+                let definition = try await stage.client("n1").machine(VMName(unchecked: "web1")).machine.definition
+                #expect(definition.cloudInit?.user == "ben")
+                #expect(definition.isTemplate == true)
+            }
+        }
+
         @Test("the page of a VM shows the result of its readiness check", .timeLimit(.minutes(8)))
         func readiness() async throws {
             try await story { stage, browser in

@@ -53,6 +53,7 @@ export function machineActions(machines, session) {
     ],
     isOne ? [
       { label: 'Edit settings…', key: 'e', to: pageOf('machines', names[0], 'change'), reason: mayNot ?? unknownReason },
+      { label: 'Edit cloud-init…', to: pageOf('machines', names[0], 'cloud-init'), reason: mayNot ?? unknownReason },
       { label: 'High availability…', key: 'w', to: pageOf('machines', names[0], 'policy'), reason: mayNotHere },
       ...virtioActions(machines[0], mayNot ?? unknownReason),
       { label: 'Clone…', to: pageOf('machines', names[0], 'clone'), reason: mayNotHere ?? unknownReason },

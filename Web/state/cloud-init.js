@@ -80,3 +80,23 @@ export function cloudInitOf(form, adapters) {
     [`eth${index}`, { match: { macaddress: name }, 'set-name': `eth${index}`, ...index ? { dhcp4: true } : first }]))
   return { ...loginOf(form), network: `${JSON.stringify({ version: 2, ethernets }, null, 2)}\n` }
 }
+
+/**
+ * The form for the settings of an existing VM. The network configuration stays text, because it can have any structure.
+ * @param {VMDefinition} definition
+ */
+export const seedForm = ({ cloudInit: seed }) => ({
+  isEnabled: Boolean(seed), user: seed?.user ?? '', keys: seed?.sshKeys.join('\n') ?? '', passwordHash: seed?.passwordHash ?? '',
+  network: seed?.network ?? '', userData: seed?.userData ?? '',
+})
+
+/**
+ * The requests that save the form. A template rejects changes, so it becomes a VM with the change and is then converted back.
+ * @param {ReturnType<typeof seedForm>} form
+ * @param {VMDefinition} basis
+ */
+export function seedRequests(form, basis) {
+  const seed = { ...loginOf({ ...emptyCloudInit, ...form }), network: form.network.trim() ? form.network : undefined }
+  const definition = { ...basis, cloudInit: form.isEnabled ? seed : undefined, isTemplate: undefined }
+  return [{ definition, basis }, ...basis.isTemplate ? [{ definition: { ...definition, isTemplate: true }, basis: definition }] : []]
+}

@@ -18,6 +18,7 @@ import { CreateCluster } from '../wizards/create-cluster.js'
 import { CreateMachine } from '../wizards/create-machine.js'
 import { DeployTemplate } from '../wizards/deploy-template.js'
 import { Drain } from '../wizards/drain.js'
+import { EditCloudInit } from '../wizards/edit-cloud-init.js'
 import { Fencing } from '../wizards/fencing.js'
 import { ImportVMs } from '../wizards/import.js'
 import { Move } from '../wizards/move.js'
@@ -119,6 +120,7 @@ const guarded = {
   'machines/convert-disks': ['operator', 'convert VM disks'],
   'create-machine': ['operator', 'create VMs'],
   'machines/change': ['operator', 'edit VMs'],
+  'machines/cloud-init': ['operator', 'edit VMs'],
   'machines/clone': ['operator', 'clone VMs'],
   'machines/deploy': ['operator', 'create VMs'],
   'machines/move-disks': ['operator', 'move VM disks'],
@@ -133,7 +135,7 @@ const guarded = {
 /** All that there is for users whose role holds for some machines only; the first page is that of the machines then. */
 const forSomeMachines = [
   'machines', 'machines/change', 'machines/screen', 'machines/serial', 'deleted-machines', 'move', 'events', 'password', 'second-factor',
-  'tasks', 'apply', 'what-if', 'replication', 'move-stopped',
+  'tasks', 'apply', 'what-if', 'replication', 'move-stopped', 'machines/cloud-init',
 ]
 
 /**
@@ -170,6 +172,7 @@ export function pageAt([place = '', name, part], query) {
     case 'machines':
       if (!name) return h(Machines)
       if (part === 'change') return h(ChangeMachine, { key, name })
+      if (part === 'cloud-init') return h(EditCloudInit, { key, name })
       if (part === 'move-disks') return h(MoveDisks, { key, name })
       if (part === 'convert-disks') return h(ConvertDisks, { key, name })
       if (part === 'clone') return h(CloneMachine, { key, name })

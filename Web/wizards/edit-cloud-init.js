@@ -1,0 +1,71 @@
+import { h, together, useState } from '../parts/element.js'
+import { CheckField, TextField } from '../parts/fields.js'
+import { go, pageOf } from '../state/address.js'
+import { route } from '../state/calls.js'
+import { keyProblem, seedForm, seedRequests } from '../state/cloud-init.js'
+import { wantedOf } from '../state/machine-change.js'
+import { order } from '../state/orders.js'
+import { pause } from '../state/pause.js'
+import { current, until, useCluster } from '../state/store.js'
+import { Missing } from '../views/missing.js'
+import { Problem, Wizard, reloadable } from './wizard.js'
+
+/** @param {VMDefinition} definition */
+const summary = definition => JSON.stringify([seedForm(definition), definition.isTemplate])
+
+/** Edits the cloud-init settings of a VM or a template. */
+export const EditCloudInit = reloadable(Page)
+
+/** @param {{ name: string, reload: () => void }} props */
+function Page({ name, reload }) {
+  const cluster = useCluster()
+  const vm = cluster.machines.get(name)
+  return vm ? h(Editor, { vm, reload }) : h(Missing, { what: 'VM', name, isLoading: !cluster.status })
+}
+
+/** @param {{ vm: VMStatus, reload: () => void }} props */
+function Editor({ vm, reload }) {
+  const [basis] = useState(wantedOf(vm))
+  const [form, setForm] = useState(() => seedForm(basis))
+  const [problem, setProblem] = useState('')
+  const { name } = basis
+  const invalid = form.isEnabled ? keyProblem(form.keys + form.userData) : undefined
+  const isChanged = JSON.stringify(form) !== JSON.stringify(seedForm(basis))
+  const save = async () => {
+    setProblem('')
+    const [change, conversion] = seedRequests(form, basis)
+    const path = route('machines', name, 'definition')
+    if (!await order(`Changing ${name}`, 'POST', path, change, { refused: setProblem })) return
+    if (conversion && !await order(`Changing ${name}`, 'POST', path, conversion)) {
+      return setProblem(`The settings were saved, but ${name} is now a VM. Select "Convert to template" on its page.`)
+    }
+    // The next action on the VM needs the new definition as its basis.
+    const saved = (conversion ?? change).definition
+    await Promise.race([pause(3000), until(({ cluster }) => {
+      const known = cluster.machines.get(name)
+      return known && summary(wantedOf(known)) === summary(saved)
+    })])
+    go(pageOf('machines', name))
+  }
+  const hidden = current().session?.seesSomeMachines ? ' Your role cannot see the stored value. An empty field keeps it.' : ''
+  /** @param {Exclude<keyof typeof form, 'isEnabled'>} key @param {string} label @param {string} hint @param {number} [rows] */
+  const field = (key, label, hint, rows) => h(TextField, {
+    label, hint, tag: rows ? 'textarea' : 'input', value: form[key], set: text => setForm({ ...form, [key]: text }),
+    attributes: { rows, spellCheck: false },
+  })
+  return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{
+    title: 'cloud-init settings', word: 'Save', next: save, isReady: isChanged && !invalid,
+    show: () => together(
+      h('p', basis.isTemplate
+        ? 'The settings apply to VMs that you deploy later. To save them, the console briefly converts the template to a VM, which can interrupt a deployment.'
+        : 'cloud-init applies these settings at the first boot. To apply them again, run "cloud-init clean" in the guest, shut down the VM and start it. This also replaces its SSH host keys.'),
+      h(CheckField, { label: 'Use cloud-init', isOn: form.isEnabled, set: isEnabled => setForm({ ...form, isEnabled }) }),
+      form.isEnabled && h('div.fields',
+        field('user', 'Guest account', 'Leave empty for the default account of the image.'),
+        field('keys', 'SSH public keys', 'One key on each line.', 3),
+        field('passwordHash', 'Password hash', `Create it with "openssl passwd -6".${hidden}`),
+        field('network', 'Network configuration', 'Version 1 or 2, in YAML or JSON. Leave empty for DHCP.', 8),
+        field('userData', 'User data', `Starts with #cloud-config, or is a script.${hidden}`, 8)),
+      h(Problem, invalid ? { text: invalid } : { text: problem, reload })),
+  }] })
+}
