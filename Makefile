@@ -6,14 +6,18 @@ PREFIX ?= lab
 STORAGE ?= $(or $(APUS_STORAGE),iscsi)
 # Swift's libraries are linked in: the programs run where no Swift is installed, and quicker.
 RELEASE = -c release --static-swift-stdlib
-# Where SwiftPM builds.
+DEBUG_BUILD = SWIFT=$(SWIFT) Lab/build.sh $(BUILD_OPTIONS)
+# Where SwiftPM builds. .ci/run links .build to its cache, and SwiftPM reuses a build only under the same path.
+ifneq ($(filter /%,$(shell readlink .build)),)
+export SWIFTPM_BUILD_DIR ?= $(shell readlink .build)
+endif
 BUILD = $(or $(SWIFTPM_BUILD_DIR),.build)
 
 .PHONY: help setup build build-tests check format lint test test-all test-backups test-hosts storm operation-storm site-storm site-soak simulate demo lab lab-down bench bench-publish package repository docs
 
 help:
 	@echo "make setup    install missing Debian packages and create the system user (root)"
-	@echo "make build    build all programs in debug mode"
+	@echo "make build    build all programs in debug mode; DEBUG_INFO=1 adds debug information"
 	@echo "make lint     check Swift formatting, the types of the web console and the shell scripts"
 	@echo "make format   format the Swift sources"
 	@echo "make test     lint, build and run the standard tests, as CI does (root); ONLY=Migration selects tests, SLOWEST=30 lists the slowest"
@@ -25,7 +29,7 @@ help:
 	@echo "make site-storm cut the link and kill nodes at two sites, and verify the recovery points; MINUTES=100, SEED=1"
 	@echo "make site-soak check that CYCLES=3000 replication cycles leak nothing, with the host's QEMU and that of Debian 13"
 	@echo "make simulate simulate the cluster rules under faults: SEED=42 for one seed, SEEDS=1000 for a batch from SEED, STEPS=5000, STORM=log, cluster, failover or ceph"
-	@echo "make demo     boot a VM from the SAN, migrate it and fail it over; STORAGE=ceph uses Ceph, KEEP=1 keeps the lab running"
+	@echo "make demo     boot a VM from the SAN, migrate it and fail it over; STORAGE=ceph uses Ceph, KEEP=1 keeps the lab running, BIN=directory uses prebuilt programs"
 	@echo "make lab      start a lab of NODES=2 nodes, STORAGE=iscsi, ceph, mixed or local, PREFIX=$(PREFIX); \`apus lab down\` removes it"
 	@echo "make bench    benchmark against virsh and etcd, or continue an interrupted run; ONLY=name and SKIP=name select benchmarks, RUNS=5 sets the repetitions"
 	@echo "make bench-publish write the newest run, or RESULTS=file, to Docs/performance.md and README.md"
@@ -37,10 +41,10 @@ setup:
 	@Lab/setup.sh
 
 build: setup
-	$(SWIFT) build
+	$(DEBUG_BUILD)
 
 build-tests: setup
-	$(SWIFT) build --build-tests $(BUILD_OPTIONS)
+	$(DEBUG_BUILD) --build-tests
 
 check: test
 
@@ -86,10 +90,9 @@ test-hosts: setup
 	Lab/hosts/kvm.sh
 	Lab/hosts/sites.sh
 
-storm: setup
-	$(SWIFT) build --build-tests
+storm: build-tests
 	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),20) APUS_STORAGE=$(STORAGE) \
-	  $$($(SWIFT) build --show-bin-path)/apusPackageTests.xctest --testing-library swift-testing --filter FailureStormTests
+	  $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter FailureStormTests
 
 operation-storm: build-tests
 	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),100) APUS_STORAGE=$(STORAGE) APUS_ONLY=$(ONLY) APUS_SKIP=$(SKIP) \
@@ -106,8 +109,10 @@ simulate:
 	$(BUILD)/release/apus-simulate --storm $(or $(STORM),all) --seed $(or $(SEED),0) --seeds $(or $(SEEDS),$(if $(SEED),1,200)) --steps $(or $(STEPS),5000)
 
 demo: setup
+ifndef BIN
 	@[ -x $(BUILD)/debug/apusd ] || echo "The first build takes about half an hour on two slow cores, or a few minutes on a fast host. Later builds take seconds."
-	@for product in apus apusd apus-diskd apus-heartbeat apus-relay apus-lab-client; do $(SWIFT) build --product $$product || exit 1; done
+	@for product in apus apusd apus-diskd apus-heartbeat apus-relay apus-lab-client; do $(DEBUG_BUILD) --product $$product || exit 1; done
+endif
 	KEEP=$(KEEP) STORAGE=$(STORAGE) BIN=$(or $(BIN),$(BUILD)/debug) Lab/demo.sh
 
 lab: build

@@ -1,5 +1,5 @@
 #!/bin/bash
-# test.sh - runs the Swift tests. Build them first with `swift build --build-tests`.
+# test.sh - runs the Swift tests. Build them first with `make build-tests`.
 #
 #   Lab/test.sh                                   the standard set: all tests except those in Tests/extended.txt
 #   ALL=1 Lab/test.sh                             all tests, with all their cases
@@ -61,7 +61,7 @@ jobs=${JOBS:-$(nproc)}
 
 # `swift test` would lock the build directory and check the whole package for each process, so the script runs the bundle itself.
 bundle=$("${SWIFT:-swift}" build --show-bin-path)/apusPackageTests.xctest || exit 1
-[ -x "$bundle" ] || die "the tests are not built; run \`swift build --build-tests\`"
+[ -x "$bundle" ] || die "the tests are not built; run \`make build-tests\`"
 all_tests=$("$bundle" --testing-library swift-testing --list-tests | grep -E '^\w+Tests\.') || die "$bundle lists no tests"
 
 # expression_for NAME... - prints a regular expression for these targets, suites and tests. Fails if a name matches no test.
