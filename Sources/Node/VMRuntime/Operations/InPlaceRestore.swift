@@ -115,7 +115,7 @@ struct InPlaceRestore: Sendable {
     private func exchangeDisks(of vm: isolated some VMHandle, with staging: VMDefinition) async throws {
         var restored = staging
         (restored.name, restored.id, restored.cloudInit) = (name, definition.id, definition.cloudInit)
-        restored.isTemplate = definition.isTemplate
+        restored.isTemplate = vm.stored.machine.definition.isTemplate ?? definition.isTemplate
         // Tags grant access and select backup plans, so a restore must not roll them back.
         restored.tags = vm.stored.machine.definition.tags
         for (index, adapter) in zip(restored.interfaces.indices, definition.interfaces) {
