@@ -92,7 +92,7 @@ extension LocalMachine {
     /// Throws if saving the device state would crash QEMU. Call it after the guest has stopped.
     package func requireSavableDevices() async throws {
         guard let reason = machine.definition.failedRequestObstacle else { return }
-        if try await monitor.execute(.queryBlock).contains(where: { $0.hasFailed }) { throw UnsavableDevices(description: reason) }
+        if try await monitor.mayHaveFailedDiskRequest() { throw UnsavableDevices(description: reason) }
     }
 
     /// QEMU lets go of what stands behind a device a moment after the device is gone: its memory has to be out of all processors' sight first.

@@ -200,7 +200,7 @@ package actor LocalMachine {
         let status = try await monitor.execute(.queryStatus).status
         let transfer = try await monitor.execute(.queryMigrate).status
         isHeldByTransfer = false
-        let hasRefusedDisk = status == .postMigrate ? try await monitor.execute(.queryBlock).contains { $0.hasFailed } : false
+        let hasRefusedDisk = status == .postMigrate ? try await monitor.mayHaveFailedDiskRequest() : false
         return guest.condition(status, transfer, hasRefusedDisk: hasRefusedDisk)
     }
 

@@ -48,6 +48,8 @@ public actor QMPClient {
     /// The calls of ``executeBlocking(_:within:)`` in progress, and the time when the last one ended.
     private var blockingCount = 0
     private var unblockedAt: ContinuousClock.Instant?
+    /// Whether the guest has resumed since its last I/O error. False if this connection has seen neither event.
+    private var hasResumed = false
 
     public nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
@@ -251,6 +253,8 @@ public actor QMPClient {
     func receive(_ message: QMPMessage, line: Data) throws(QMPMessage.Invalid) {
         switch message {
         case .event(let event):
+            if case .resume = event.kind { hasResumed = true }
+            if case .blockIOError = event.kind { hasResumed = false }
             for key in subscribers.keys {
                 let hadLost = subscribers[key]?.lost ?? 0
                 subscribers[key]?.deliver(event)
@@ -311,5 +315,16 @@ public actor QMPClient {
             waiter.finish()
         }
         endWaiters = [:]
+    }
+}
+
+extension QMPClient {
+    /// Whether a stopped guest may be waiting for a disk request that failed.
+    ///
+    /// A migration hides the run state, and the I/O status of a disk remains after its recovery. Only the events tell the cases apart.
+    public func mayHaveFailedDiskRequest() async throws(QMPError) -> Bool {
+        guard try await execute(.queryBlock).contains(where: { $0.hasFailed }) else { return false }
+        let status = try await execute(.queryStatus).status
+        return status == .ioError || !hasResumed
     }
 }

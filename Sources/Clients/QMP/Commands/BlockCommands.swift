@@ -64,7 +64,7 @@ public struct QMPBlockStatistics: Hashable, Sendable, Decodable {
 
 /// A disk or drive of the guest, as `query-block` lists it.
 public struct QMPBlockDevice: Hashable, Sendable, Decodable {
-    /// The guest waits for a request that was refused ("failed", "nospace"). QEMU forgets it when the guest goes on.
+    /// Whether a request has failed ("failed", "nospace"). With `-blockdev`, QEMU keeps this status after the guest resumes.
     public var hasFailed: Bool
 
     private enum Keys: String, CodingKey { case status = "io-status" }
