@@ -163,6 +163,7 @@ struct ImportWizardTests {
             try await lab.makeVolume()
             try await Chromium.run(by: lab.client.entering([]), trusting: [lab.nodes[0].publicKey()], seconds: 600) { browser in
                 let stage = ConsoleStage(lab: lab, browser: browser)
+                try await browser.look(.desk)
                 try await stage.visit("machines")
                 try await browser.click(.link, "Import VMs…")
                 try await body(stage, browser)

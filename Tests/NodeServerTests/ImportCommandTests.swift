@@ -1,3 +1,4 @@
+import ClusterAPI
 import Foundation
 import NodeServer
 import Testing
@@ -10,7 +11,7 @@ struct ImportCommandTests {
         <interface type='network'><source network='lan'/><model type='virtio'/></interface></devices></domain>
         """
 
-    @Test("Shows what it makes of a machine, and asks the node only after a yes")
+    @Test("Shows what it makes of a machine, and creates it only after a yes")
     func plan() async throws {
         try await RunningServer.with { server in
             let file = server.folder + "/web.xml"
@@ -36,7 +37,10 @@ struct ImportCommandTests {
             let refused = await CommandRun.apus(["vm", "import", file], socket: server.socketPath, input: "n\n")
             #expect(refused.status == 1)
             #expect(refused.errors.contains("Nothing was created."), "\(refused.errors)")
-            #expect(await server.node.asked.isEmpty)
+            let status = Endpoints.clusterStatus.description.description
+            #expect(await server.node.asked == [status])
+            // The fake node reports no configuration level, like an older version.
+            #expect(refused.errors.contains("The guest needs virtio drivers."))
 
             let accepted = await CommandRun.apus(["vm", "import", file], socket: server.socketPath, input: "yes\n")
             #expect(accepted.status == 0, "\(accepted.errors)")
@@ -44,7 +48,7 @@ struct ImportCommandTests {
             let edited = await CommandRun.apus(
                 ["vm", "create", definition, "--image", "vda=\(server.folder)/web.qcow2"], socket: server.socketPath)
             #expect(edited.status == 0, "\(edited.errors)")
-            #expect(await server.node.asked == ["POST /v1/machines", "POST /v1/machines"])
+            #expect(await server.node.asked == [status, status, "POST /v1/machines", "POST /v1/machines"])
         }
     }
 }

@@ -16,7 +16,7 @@ struct RequestTests {
         arguments: [
             (
                 "\"definition\": {\"disks\": [{\"size\": 1}]}",
-                "definition.disks[0].size is unknown (valid fields: byteCount, bytesPerSecondLimit, iopsLimit, isThin, name, port)"
+                "definition.disks[0].size is unknown (valid fields: bus, byteCount, bytesPerSecondLimit, iopsLimit, isThin, name, port)"
             ),
             ("\"definition\": {\"firmware\": {\"efi\": {}}}", "definition.firmware.efi is unknown (valid fields: bios, kernel, uefi)"),
             ("\"definition\": {\"firmware\": {\"bios\": {\"x\": 1}}}", "definition.firmware.bios.x is unknown (valid fields: none)"),

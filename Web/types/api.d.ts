@@ -2,18 +2,23 @@
 
 type Acceleration = 'kvm' | 'tcg'
 
-type AdapterModel = 'virtio' | 'e1000e' | 'vmxnet3' | 'e1000'
-
 interface AccessTokenReply {
   authority: string  // CA certificate for verifying the nodes, in PEM format.
   expires?: string
   token: string  // API token for the Authorization: Bearer header on the web console port. It is returned only in this response.
 }
 
+type AdapterModel = 'virtio' | 'e1000e' | 'vmxnet3' | 'e1000'
+
 interface ApplyReport {
   notices: string[]  // Follow-up work for the user, such as pending restarts.
   remoteVMs?: Record<string, string>  // Site of each VM that was skipped because another site owns it, by VM name.
   steps: ({ action: 'create' | 'update' | 'start' | 'stop' | 'restart' | 'delete', after?: string, before?: string, changes: string[], error?: string, kind: 'vm' | 'network' | 'backup-plan', name: string, outcome: 'planned' | 'done' | 'failed' | 'skipped', source?: string, summary: string })[]  // Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step fails.
+}
+
+interface AuditReport {
+  records: { action: string, address?: string, node?: string, request: string, result: string, time: string, user: string }[]
+  warnings: string[]
 }
 
 interface BackupKey {
@@ -136,6 +141,7 @@ interface ClusterStatusReport {
   balancingRevision?: string
   cluster: string
   configuration: string
+  configurationLevel?: number
   failoverObstacles?: ({ cause: 'policy' | 'possible-owners' | 'incompatible' | 'capacity', machine: string, reason: string })[]
   heartbeatTimeoutMilliseconds?: number
   index: number  // Index of the last configuration log entry that this node knows.
@@ -212,21 +218,21 @@ interface DeletedMachineStatus {
 type Departure = 'live' | 'quick' | 'stop'
 
 interface DeployRequest {
-  diskByteCount?: number
-  gateways?: string[]
+  diskByteCount?: number  // Size of the first disk. It cannot be smaller than in the template.
+  gateways?: string[]  // Default gateways for static addresses, at most one for each IP version.
   memoryMiB?: number
   nameservers?: string[]
-  network?: string
-  passwordHash?: string
+  network?: string  // Connection of the first adapter: a bridge, or network:NAME.
+  passwordHash?: string  // Password hash in crypt(5) format.
   searchDomains?: string[]
-  sshKeys?: string[]
-  start?: boolean
-  tags?: string[]
-  user?: string
-  userData?: string
+  sshKeys?: string[]  // Public SSH keys for all VMs, in addition to those of the template.
+  start?: boolean  // Start each VM after its creation.
+  tags?: string[]  // Replaces the tags of the template.
+  user?: string  // Account for the SSH keys and the password. Absent settings come from the template.
+  userData?: string  // Replaces the user data of the template.
   vcpus?: number
-  vms: { addresses?: string[], name: string, sshKeys?: string[] }[]
-  volume?: string
+  vms: { addresses?: string[], name: string, sshKeys?: string[] }[]  // 1 to 500 VMs. If a creation fails or is canceled, the VMs before it remain.
+  volume?: string  // Volume label. Absent for the volume with the most free space.
 }
 
 interface DestinationPlan {
@@ -234,6 +240,8 @@ interface DestinationPlan {
   plan?: MigrationPlan
   refusal?: string  // Why no estimate is available.
 }
+
+type DiskBus = 'virtio' | 'virtio-scsi' | 'sata' | 'pvscsi' | 'ide'
 
 interface FailureForecast {
   failedNodes: string[]
@@ -249,8 +257,6 @@ interface FailureImpact {
   summary: string
   verdict: ProtectionVerdict
 }
-
-type DiskBus = 'virtio' | 'virtio-scsi' | 'sata' | 'pvscsi' | 'ide'
 
 type FencingLevel = 'reservations' | 'agent' | 'watchdog'
 
@@ -548,6 +554,14 @@ interface NotificationReceiver {
   name: string
 }
 
+interface PreparedDownload {
+  byteCount: number
+  expiresAt: string
+  fileName: string
+  id: string
+  machine: string
+}
+
 interface PriorValidation {
   run?: string  // Absent if validation was skipped.
 }
@@ -593,7 +607,7 @@ type QuorumModel = 'node-majority' | 'node-and-disk-majority' | 'node-and-file-s
 
 interface ReadinessStatus {
   detail: string
-  state: 'ready' | 'waiting' | 'not-ready'
+  state: 'ready' | 'waiting' | 'not-ready'  // The state is waiting while the VM waits for its own dependencies.
 }
 
 interface ReceiverAnswer {
@@ -711,19 +725,6 @@ interface RepositoryStatus {
   warnings: string[]
 }
 
-interface PreparedDownload {
-  byteCount: number
-  expiresAt: string
-  fileName: string
-  id: string
-  machine: string
-}
-
-interface AuditReport {
-  records: { action: string, address?: string, node?: string, request: string, result: string, time: string, user: string }[]
-  warnings: string[]
-}
-
 interface SetBackupPlanRequest {
   adopts?: boolean  // If true, the plan can prune backups that other clusters created under its name.
   key?: string  // Key of the repository, if the cluster does not have it.
@@ -767,10 +768,10 @@ interface SiteFailoverPlan {
 }
 
 interface SiteFailoverResult {
-  isTemplate?: boolean
   dataLossSeconds?: number  // The age of the recovery point. It lacks all later writes.
   details?: { definition: VMDefinition, isApplicationConsistent?: boolean, volumeBytes: Record<string, number>, warnings: string[] }  // Only in responses between nodes.
   isSkipped?: boolean  // True for a stale replica that was not selected by name. Its problem is not a failure.
+  isTemplate?: boolean
   node?: string
   point?: string  // The ID of the recovery point.
   problem?: string  // Why the operation failed for this VM. Absent on success.
@@ -812,6 +813,8 @@ interface SnapshotEstimate {
   warning?: string  // Present if the pause exceeds one second.
 }
 
+type TaskResult = {} | {}[]
+
 type TestState = 'waiting' | 'running' | 'ended'
 
 interface TokenReply {
@@ -835,7 +838,7 @@ interface UserStatus {
 }
 
 interface VMDefinition {
-  boot?: string[]  // Boot order: disk names and cdrom. Devices that are not listed follow.
+  boot?: string[]  // Boot order: disk names, cdrom and network.ADAPTER. Disks and drives that are not listed follow.
   cdroms?: CDROMDrive[]  // CD-ROM drives. Absent for none.
   clock?: 'utc' | 'local'  // Time base of the hardware clock at startup. Absent for the default of the guest operating system.
   cloudInit?: { network?: string, passwordHash?: string, sshKeys: string[], user?: string, userData?: string }  // Settings that cloud-init applies at the first boot of a cloud image.
@@ -845,11 +848,11 @@ interface VMDefinition {
   disks: VMDisk[]  // Disks, in boot order.
   firmware: { bios: {} } | { uefi: {} } | { kernel: { commandLine: string, initrd?: string, path: string } }
   freezesForBackup?: boolean  // Whether the guest agent freezes the guest file systems for a backup. Absent means true.
-  isTemplate?: boolean
   guest?: 'windows'  // Guest operating system, if it needs specific virtual devices.
   hotAdded?: { guestBaselineMiB?: number, modulesMiB: number[], vcpus: number }  // The part of memoryMiB and vcpus that was added since the VM booted. Ignored in requests.
   id: string  // SMBIOS system UUID of the VM.
   interfaces: VMInterface[]
+  isTemplate?: boolean  // True for a template. It cannot start, and only its name, description and tags can change.
   machineType: string  // Versioned QEMU machine type, for example pc-q35-7.2.
   maxMemoryMiB?: number  // Size up to which memory can be added while the VM runs. Absent disables memory hot-add.
   maxVCPUs?: number  // Number up to which vCPUs can be added while the VM runs. Absent disables vCPU hot-add.
