@@ -90,7 +90,9 @@ export function ImportVMs() {
       show: () => together(
         h('p', form.kind === 'host' && form.isWarm ? 'The source VMs keep running until you cut over on the Imports page.'
           : 'The imported VMs are not started.'),
-        entries.map(entry => h(ImportPlan, { key: entry.source, entry, problems: importProblems(entry, entries) })), status),
+        h('div', { tabIndex: 0, role: 'region', 'aria-label': 'Import plans' },
+          entries.map(entry => h(ImportPlan, { key: entry.source, entry, problems: importProblems(entry, entries) }))),
+        status),
     },
   ] })
 }
