@@ -38,7 +38,7 @@ struct ImportCommandTests {
             #expect(refused.status == 1)
             #expect(refused.errors.contains("Nothing was created."), "\(refused.errors)")
             let status = Endpoints.clusterStatus.description.description
-            #expect(await server.node.asked == [status])
+            #expect(await server.node.asked == [status, status])
             // The fake node reports no configuration level, like an older version.
             #expect(refused.errors.contains("The guest needs virtio drivers."))
 
@@ -48,7 +48,7 @@ struct ImportCommandTests {
             let edited = await CommandRun.apus(
                 ["vm", "create", definition, "--image", "vda=\(server.folder)/web.qcow2"], socket: server.socketPath)
             #expect(edited.status == 0, "\(edited.errors)")
-            #expect(await server.node.asked == [status, status, "POST /v1/machines", "POST /v1/machines"])
+            #expect(await server.node.asked == [status, status, status, "POST /v1/machines", "POST /v1/machines"])
         }
     }
 }
