@@ -34,9 +34,9 @@ extension ConsoleTests {
         @Test("the cloud-init settings of a VM and of a template can be edited", .timeLimit(.minutes(8)))
         func cloudInit() async throws {
             try await story { stage, browser in
-                try await stage.machine("web1")
-                try await stage.stop("web1")
-                try await stage.visit("machines/web1/cloud-init")
+                try await stage.machine("seeded")
+                try await stage.stop("seeded")
+                try await stage.visit("machines/seeded/cloud-init")
                 try await browser.click(.checkbox, "Use cloud-init")
                 try await browser.write("anna", into: "Guest account")
                 try await browser.click(.button, "Save")
@@ -47,9 +47,11 @@ extension ConsoleTests {
                 try await browser.write("ben", into: "Guest account")
                 try await browser.click(.button, "Save")
                 try await browser.see("Deploy VMs…")
-                let definition = try await stage.client("n1").machine(VMName(unchecked: "web1")).machine.definition
+                let definition = try await stage.client("n1").machine(VMName(unchecked: "seeded")).machine.definition
                 #expect(definition.cloudInit?.user == "ben")
                 #expect(definition.isTemplate == true)
+                try await browser.open("about:blank")
+                try await stage.client("n1").call(Endpoints.purgeMachine, definition.name)
             }
         }
 
