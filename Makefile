@@ -4,8 +4,7 @@ SWIFT ?= swift
 SOURCES = Package.swift Sources Tests
 PREFIX ?= lab
 STORAGE ?= $(or $(APUS_STORAGE),iscsi)
-# Swift's libraries are linked in: the programs run where no Swift is installed, and quicker.
-RELEASE = -c release --static-swift-stdlib
+RELEASE_BUILD = SWIFT=$(SWIFT) Lab/build.sh --release
 DEBUG_BUILD = SWIFT=$(SWIFT) Lab/build.sh $(BUILD_OPTIONS)
 # Where SwiftPM builds. .ci/run links .build to its cache, and SwiftPM reuses a build only under the same path.
 ifneq ($(filter /%,$(shell readlink .build)),)
@@ -105,7 +104,7 @@ site-soak: build-tests
 	APUS_CYCLES=$(or $(CYCLES),3000) $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter ClusterTests.SiteSoakTests
 
 simulate:
-	$(SWIFT) build $(RELEASE) --product apus-simulate
+	$(RELEASE_BUILD) --product apus-simulate
 	$(BUILD)/release/apus-simulate --storm $(or $(STORM),all) --seed $(or $(SEED),0) --seeds $(or $(SEEDS),$(if $(SEED),1,200)) --steps $(or $(STEPS),5000)
 
 demo: setup
@@ -123,7 +122,7 @@ lab-down:
 
 bench:
 	@Lab/setup.sh bench
-	$(SWIFT) build $(RELEASE)
+	$(RELEASE_BUILD)
 	Bench/run.py $(BUILD)/release/apus-bench --commit $(shell git rev-parse HEAD) --only $(ONLY) --skip $(SKIP) $(if $(RUNS),--runs $(RUNS))
 
 bench-publish:
@@ -132,7 +131,7 @@ bench-publish:
 # What was built against the libraries of one release of Debian is for that one.
 # Where there is no gold, as in Debian 13, Swift takes GNU's ld, whose programs can write to their tables of functions (no RELRO).
 LINKER = $(if $(shell command -v ld.gold),,-Xswiftc -use-ld=lld)
-BUILD_FOLDER ?= .build
+BUILD_FOLDER ?= $(BUILD)
 PACKAGES ?= build-packages
 package:
 ifdef DEBIAN
@@ -142,7 +141,7 @@ else
 ifndef BIN
 	@mkdir -p $(PACKAGES); options=$$(Packaging/language-data $(PACKAGES)/language-data.o) || exit 1; \
 	for product in apus apusd apus-diskd apus-heartbeat apus-relay apus-watchdog apus-lab-client; do \
-	  env -u SWIFTPM_BUILD_DIR $(SWIFT) build --scratch-path $(BUILD_FOLDER) $(RELEASE) $(LINKER) $$options --product $$product || exit 1; \
+	  SWIFTPM_BUILD_DIR=$(abspath $(BUILD_FOLDER)) $(RELEASE_BUILD) $(LINKER) $$options --product $$product || exit 1; \
 	done
 endif
 	@Packaging/build.sh $(or $(BIN),$(BUILD_FOLDER)/release) $(PACKAGES)
