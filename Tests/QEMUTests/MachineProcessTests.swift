@@ -143,11 +143,12 @@ struct MachineProcessTests {
         await #expect(throws: MachineProcessError.spawn(program: "/usr/bin/no-such-qemu", stage: "running the program", errno: ENOENT)) {
             try await MachineProcess.start(commandLine, folder: folder, user: bed.user, program: "/usr/bin/no-such-qemu")
         }
+        // CPU time of 2% of the deadline renews it. The start of sleep itself must stay far below that.
         let silent = QEMUCommandLine.plain(["60"])
         let error = await #expect(throws: MachineProcessError.self) {
-            try await MachineProcess.start(silent, folder: folder, user: bed.user, program: "/bin/sleep", deadline: .milliseconds(300))
+            try await MachineProcess.start(silent, folder: folder, user: bed.user, program: "/bin/sleep", deadline: .seconds(5))
         }
-        #expect(error == .notReady(program: "/bin/sleep", seconds: 0.3, words: ""))
+        #expect(error == .notReady(program: "/bin/sleep", seconds: 5, words: ""))
         let identity = try #require(ProcessIdentity(record: try String(contentsOfFile: folder.processRecord, encoding: .utf8)))
         #expect(ProcessIdentity.current(identity.processID) != identity)
         #expect(throws: MachineProcessError.noSuchUser("apus-nobody")) { try MachineUser(named: "apus-nobody") }
