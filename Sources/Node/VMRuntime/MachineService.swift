@@ -129,7 +129,10 @@ extension MachineService: MachineOperations {
     public func createMachine(_ request: CreateMachineRequest) async throws(APIError) -> VMStatus {
         try await requireQuorum(to: "create a VM")
         // Only its owner can keep the other machine as it is meanwhile.
-        if let source = request.copyOf, let owner = try await remoteOwner(of: source) { return try await owner.createMachine(request) }
+        if let source = request.copyOf, let owner = try await remoteOwner(of: source) {
+            if let obstacle = await registry.state?.obstacle(toForwarding: request.definition) { throw error(.refused, obstacle) }
+            return try await owner.createMachine(request)
+        }
         _ = try await maker.create(request)
         return try await machine(request.definition.name)
     }
@@ -190,7 +193,10 @@ extension MachineService: MachineOperations {
             _ = try await changeMachine(name, ChangeMachineRequest(definition: request.definition, basis: request.basis))
             return try await setPolicy(of: request.definition.name, policy, expecting: request.policyRevision)
         }
-        if let owner = try await remoteOwner(of: name) { return try await owner.changeMachine(name, request) }
+        if let owner = try await remoteOwner(of: name) {
+            if let obstacle = await registry.state?.obstacle(toForwarding: request.definition) { throw error(.refused, obstacle) }
+            return try await owner.changeMachine(name, request)
+        }
         try await Reconfiguration.apply(controller(of: name), request)
         return try await machine(request.definition.name)
     }

@@ -71,4 +71,12 @@ extension ClusterState {
             ? nil
             : "This change needs a higher configuration level. A node runs an older version of Apus, or has been offline since the update."
     }
+
+    /// Why a definition cannot be forwarded to another node; nil if it can. An older node ignores unknown settings and reports success.
+    public func obstacle(toForwarding definition: VMDefinition) -> String? {
+        var stored = definition
+        stored.normalizeDeviceModels()
+        if stored.isTemplate == false { stored.isTemplate = nil }
+        return stored.level < Self.hardwareLevel ? nil : obstacle(to: .planMachine(machine: stored.name, definition: stored))
+    }
 }
