@@ -86,7 +86,7 @@ struct TemplateTests {
         #expect(names == row[1])
     }
 
-    @Test("Only the labels and the role of a template can change")
+    @Test("The labels and the role of a template can change, but not its hardware")
     func changes() throws {
         let allowed = ["name": "base", "tags": "a", "description": "b", "template": "no"]
         for (key, value) in Array(allowed) + Array(["memory": "2G", "disk.root": "none", "boot": "pxe"]) {
@@ -94,6 +94,30 @@ struct TemplateTests {
             #expect(isAllowed == allowed.keys.contains(key), "\(key)")
         }
         #expect(try changed(template, "template", "no").templateObstacle(toBecoming: template, isActive: true) != nil)
+    }
+
+    @Test("The cloud-init settings of a template can change", arguments: [CloudInit(), nil])
+    func cloudInitChange(settings: CloudInit?) {
+        var edited = template
+        edited.cloudInit = settings
+        #expect(template.templateObstacle(toBecoming: edited, isActive: false) == nil)
+        edited.vcpus += 1
+        #expect(template.templateObstacle(toBecoming: edited, isActive: false) != nil)
+    }
+
+    @Test("Settings of level 21 are not forwarded while a node may ignore them")
+    func forwarding() {
+        var state = ClusterState()
+        state.level = ClusterState.backendLevel
+        #expect(state.obstacle(toForwarding: template) != nil)
+        var vm = template
+        vm.isTemplate = false
+        vm.disks[0].bus = .virtio
+        #expect(state.obstacle(toForwarding: vm) == nil)
+        vm.disks[0].bus = .sata
+        #expect(state.obstacle(toForwarding: vm) != nil)
+        state.level = ClusterState.hardwareLevel
+        #expect(state.obstacle(toForwarding: vm) == nil)
     }
 
     @Test("The boot order names adapters, whose ROM is part of the hardware", arguments: ["network", "PXE", "lan", "Network.LAN"])

@@ -91,12 +91,11 @@ export const seedForm = ({ cloudInit: seed }) => ({
 })
 
 /**
- * The requests that save the form. A template rejects changes, so it becomes a VM with the change and is then converted back.
+ * The request that saves the form.
  * @param {ReturnType<typeof seedForm>} form
  * @param {VMDefinition} basis
  */
-export function seedRequests(form, basis) {
+export function seedRequest(form, basis) {
   const seed = { ...loginOf({ ...emptyCloudInit, ...form }), network: form.network.trim() ? form.network : undefined }
-  const definition = { ...basis, cloudInit: form.isEnabled ? seed : undefined, isTemplate: undefined }
-  return [{ definition, basis }, ...basis.isTemplate ? [{ definition: { ...definition, isTemplate: true }, basis: definition }] : []]
+  return { definition: { ...basis, cloudInit: form.isEnabled ? seed : undefined }, basis }
 }

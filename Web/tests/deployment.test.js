@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { bootDevices, effectiveOrder } from '../state/boot-order.js'
-import { addressAfter, cloudInitOf, cloudInitProblem, emptyCloudInit, seedForm, seedRequests } from '../state/cloud-init.js'
+import { addressAfter, cloudInitOf, cloudInitProblem, emptyCloudInit, seedForm, seedRequest } from '../state/cloud-init.js'
 import { deploymentForm, requestOf } from '../state/deployment.js'
 
 test('Addresses count up within their network', () => {
@@ -43,9 +43,8 @@ test('A cloud-init edit keeps the other settings, and a template stays a templat
   const cloudInit = { user: 'anna', passwordHash: '$6$a$b', sshKeys: ['a', 'b'], userData: '#!/bin/sh\n', network: 'version: 1\n' }
   const vm = { name: 'web', cloudInit }
   const form = { ...seedForm(vm), user: ' ben ' }
-  assert.deepEqual(seedRequests(form, vm).map(({ definition }) => definition.cloudInit), [{ ...cloudInit, user: 'ben' }])
-  assert.equal(seedRequests({ ...form, isEnabled: false }, vm)[0].definition.cloudInit, undefined)
-  const [change, conversion] = seedRequests(form, { ...vm, isTemplate: true })
-  assert.equal(change.definition.isTemplate, undefined)
-  assert.deepEqual(conversion, { basis: change.definition, definition: { ...change.definition, isTemplate: true } })
+  assert.deepEqual(seedRequest(form, vm).definition.cloudInit, { ...cloudInit, user: 'ben' })
+  assert.equal(seedRequest({ ...form, isEnabled: false }, vm).definition.cloudInit, undefined)
+  const basis = { ...vm, isTemplate: true }
+  assert.deepEqual(seedRequest(form, basis), { basis, definition: { ...basis, cloudInit: { ...cloudInit, user: 'ben' } } })
 })

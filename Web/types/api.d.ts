@@ -852,7 +852,7 @@ interface VMDefinition {
   hotAdded?: { guestBaselineMiB?: number, modulesMiB: number[], vcpus: number }  // The part of memoryMiB and vcpus that was added since the VM booted. Ignored in requests.
   id: string  // SMBIOS system UUID of the VM.
   interfaces: VMInterface[]
-  isTemplate?: boolean  // True for a template. It cannot start, and only its name, description and tags can change.
+  isTemplate?: boolean  // True for a template. It cannot start, and only its name, description, tags and cloud-init settings can change.
   machineType: string  // Versioned QEMU machine type, for example pc-q35-7.2.
   maxMemoryMiB?: number  // Size up to which memory can be added while the VM runs. Absent disables memory hot-add.
   maxVCPUs?: number  // Number up to which vCPUs can be added while the VM runs. Absent disables vCPU hot-add.

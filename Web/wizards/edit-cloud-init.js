@@ -2,7 +2,7 @@ import { h, together, useState } from '../parts/element.js'
 import { CheckField, TextField } from '../parts/fields.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
-import { keyProblem, seedForm, seedRequests } from '../state/cloud-init.js'
+import { keyProblem, seedForm, seedRequest } from '../state/cloud-init.js'
 import { wantedOf } from '../state/machine-change.js'
 import { order } from '../state/orders.js'
 import { pause } from '../state/pause.js'
@@ -11,7 +11,7 @@ import { Missing } from '../views/missing.js'
 import { Problem, Wizard, reloadable } from './wizard.js'
 
 /** @param {VMDefinition} definition */
-const summary = definition => JSON.stringify([seedForm(definition), definition.isTemplate])
+const summary = definition => JSON.stringify(seedForm(definition))
 
 /** Edits the cloud-init settings of a VM or a template. */
 export const EditCloudInit = reloadable(Page)
@@ -33,17 +33,13 @@ function Editor({ vm, reload }) {
   const isChanged = JSON.stringify(form) !== JSON.stringify(seedForm(basis))
   const save = async () => {
     setProblem('')
-    const [change, conversion] = seedRequests(form, basis)
+    const change = seedRequest(form, basis)
     const path = route('machines', name, 'definition')
     if (!await order(`Changing ${name}`, 'POST', path, change, { refused: setProblem })) return
-    if (conversion && !await order(`Changing ${name}`, 'POST', path, conversion)) {
-      return setProblem(`The settings were saved, but ${name} is now a VM. Select "Convert to template" on its page.`)
-    }
     // The next action on the VM needs the new definition as its basis.
-    const saved = (conversion ?? change).definition
     await Promise.race([pause(3000), until(({ cluster }) => {
       const known = cluster.machines.get(name)
-      return known && summary(wantedOf(known)) === summary(saved)
+      return known && summary(wantedOf(known)) === summary(change.definition)
     })])
     go(pageOf('machines', name))
   }
@@ -57,7 +53,7 @@ function Editor({ vm, reload }) {
     title: 'cloud-init settings', word: 'Save', next: save, isReady: isChanged && !invalid,
     show: () => together(
       h('p', basis.isTemplate
-        ? 'The settings apply to VMs that you deploy later. To save them, the console briefly converts the template to a VM, which can interrupt a deployment.'
+        ? 'The settings apply to VMs that you deploy later.'
         : 'cloud-init applies these settings at the first boot. To apply them again, run "cloud-init clean" in the guest, shut down the VM and start it. This also replaces its SSH host keys.'),
       h(CheckField, { label: 'Use cloud-init', isOn: form.isEnabled, set: isEnabled => setForm({ ...form, isEnabled }) }),
       form.isEnabled && h('div.fields',

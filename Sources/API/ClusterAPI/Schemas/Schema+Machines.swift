@@ -37,7 +37,7 @@ extension VMDefinition: Described {
             "disks": "Disks, in boot order.",
             "cdroms": "CD-ROM drives. Absent for none.",
             "boot": "Boot order: disk names, cdrom and network.ADAPTER. Disks and drives that are not listed follow.",
-            "isTemplate": "True for a template. It cannot start, and only its name, description and tags can change.",
+            "isTemplate": "True for a template. It cannot start, and only its name, description, tags and cloud-init settings can change.",
             "cloudInit": "Settings that cloud-init applies at the first boot of a cloud image.",
             "clock": "Time base of the hardware clock at startup. Absent for the default of the guest operating system.",
             "description": "Free-text description of the VM.",

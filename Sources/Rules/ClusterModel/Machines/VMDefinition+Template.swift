@@ -7,9 +7,11 @@ extension VMDefinition {
         guard isTemplate == true else {
             return isActive ? "Only a stopped VM without a saved state can become a template. Shut down \(name) first." : nil
         }
-        var relabeled = self
-        (relabeled.name, relabeled.description, relabeled.tags) = (new.name, new.description, new.tags)
-        return relabeled == new ? nil : Self.templateRefusal(of: name, "only its name, description and tags can change")
+        var allowed = self
+        (allowed.name, allowed.description, allowed.tags) = (new.name, new.description, new.tags)
+        // A deployment reads the cloud-init settings once, and they do not affect the disks.
+        allowed.cloudInit = new.cloudInit
+        return allowed == new ? nil : Self.templateRefusal(of: name, "only its name, description, tags and cloud-init settings can change")
     }
 
     /// The error for a request to start a template.

@@ -4,7 +4,7 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
     case start, restart, shutDown, powerOff, save, migrate, moveToSite, change, snapshot, clone, backUp, moveDisks, convertDisks, delete
     /// Pauses, resumes or resets the guest.
     case control
-    /// Changes the name, description or tags of a template, or converts it to a VM.
+    /// Changes the name, description, tags or cloud-init settings of a template, or converts it to a VM.
     case editTemplate
 
     // Work of the node.
