@@ -257,8 +257,8 @@ step_hot_add() {
   in_guest "$host" grown 'taskset -c 1 /apus/memory 64 16 0.1 >/dev/console &'
   eventually 120 "grown verifies its memory" serial_has "$host" grown 'MEMORY [1-9]'
 
-  # Without KVM, Apus would convert the request to a quick migration.
-  plan=$(on "$host" 300 "apus vm migrate grown --to $(other "$host") --max-blackout 3s --plan --json") || die "cannot plan the migration"
+  # Without KVM, Apus would convert the request to a quick migration. Only the kind matters here: --plan also fails on a pessimistic estimate.
+  plan=$(on "$host" 300 "apus vm migrate grown --to $(other "$host") --max-blackout 3s --plan --json") || :
   [ "$(field kind <<<"$plan")" = live ] || die "grown would not migrate live: $plan"
   migrate grown 3 live 7
   host=$(other "$host")
