@@ -1,4 +1,5 @@
 import ClusterAPI
+import ClusterModel
 import Foundation
 import NodeServer
 import Testing
@@ -37,8 +38,7 @@ struct ImportCommandTests {
             let refused = await CommandRun.apus(["vm", "import", file], socket: server.socketPath, input: "n\n")
             #expect(refused.status == 1)
             #expect(refused.errors.contains("Nothing was created."), "\(refused.errors)")
-            let status = Endpoints.clusterStatus.description.description
-            #expect(await server.node.asked == [status, status])
+            #expect(await server.node.asked.allSatisfy { $0.hasPrefix("GET ") })
             // The fake node reports no configuration level, like an older version.
             #expect(refused.errors.contains("The guest needs virtio drivers."))
 
@@ -48,7 +48,22 @@ struct ImportCommandTests {
             let edited = await CommandRun.apus(
                 ["vm", "create", definition, "--image", "vda=\(server.folder)/web.qcow2"], socket: server.socketPath)
             #expect(edited.status == 0, "\(edited.errors)")
-            #expect(await server.node.asked == [status, status, status, "POST /v1/machines", "POST /v1/machines"])
+            #expect(await server.node.asked.filter { !$0.hasPrefix("GET ") } == ["POST /v1/machines", "POST /v1/machines"])
+        }
+    }
+
+    @Test("Warns before a new VM purges the deleted VM with its UUID", arguments: [true, false])
+    func purgeWarning(hasSameID: Bool) async throws {
+        try await RunningServer.with { server in
+            let id = hasSameID ? Samples.deletedMachine.definition.id : UUID()
+            let file = server.folder + "/web.xml"
+            try Data(Self.domain.replacing("</name>", with: "</name><uuid>\(id)</uuid>").utf8).write(to: URL(filePath: file))
+            try Data("QFI".utf8).write(to: URL(filePath: server.folder + "/web.qcow2"))
+            let declined = await CommandRun.apus(["vm", "import", file], socket: server.socketPath, input: "n\n")
+            let definition = "{name: db, uuid: \(id), memory: 128MiB, disks: [{name: root, size: 8MiB}]}"
+            let created = await CommandRun.apus(["vm", "create", "-"], socket: server.socketPath, input: definition)
+            #expect(created.status == 0, "\(created.errors)")
+            for run in [declined, created] { #expect(run.errors.contains("purges the deleted VM web") == hasSameID, "\(run.errors)") }
         }
     }
 }

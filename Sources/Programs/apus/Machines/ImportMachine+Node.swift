@@ -82,6 +82,8 @@ extension ImportMachine {
             throw CommandFailure(message: preview.problems.map(ImportPlan.visible).joined(separator: "\n") + "\nNothing was created.")
         }
         if dryRun { return }
+        // Without --json, the plan has shown this warning.
+        if connection.json { await CreateMachine.warnOfPurge(by: preview.definition, asking: client) }
         try confirm(plan)
         try await follow(client.call(Endpoints.startImport, body: request), asking: client)
     }

@@ -100,6 +100,7 @@ struct ImportMachine: RemoteCommand {
         guard !dryRun else { return try show(machine) { plan.definition } }
         if !connection.json { Console.progress(plan.text(width: Console.width) + "\n") }
         guard machine.missingImages.isEmpty else { throw CommandFailure(message: plan.missing) }
+        await CreateMachine.warnOfPurge(by: machine.definition, asking: client)
         try confirm(plan)
         try await create(from: machine, asking: client)
     }
@@ -168,6 +169,7 @@ struct ImportMachine: RemoteCommand {
             )
         }
         try Self.requireNew(machine.definition, among: try await client.machines().map(\.machine.definition))
+        await CreateMachine.warnOfPurge(by: machine.definition, asking: client)
         try confirm(plan)
         let fetch = try DiskFetch(from: host, into: staging ?? DiskFetch.defaultDirectory(for: host))
         for (name, path) in remote.sorted(by: { $0.key < $1.key }) {
