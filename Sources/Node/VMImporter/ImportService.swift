@@ -61,9 +61,8 @@ package actor ImportService: NodeComponent {
         let plan = try await tools.planner.plan(request)
         var preview = plan.preview
         preview.problems += await conflicts(of: plan, from: request.source)
-        let deleted = await registry.state?.deletedMachines?.first { $0.machine.definition.id == plan.creation.definition.id }
-        if let deleted, plan.kind != .warm {
-            preview.warnings.append("The import purges the deleted VM \(deleted.machine.name), which has the same UUID.")
+        if plan.kind != .warm, let deleted = await deletedVM(withID: plan.creation.definition.id) {
+            preview.warnings.append("The import purges the deleted VM \(deleted), which has the same UUID.")
         }
         let facts = try await tools.machines.facts()
         let bridges = Set(preview.definition.interfaces.filter { $0.network == nil }.map(\.bridge))
@@ -94,6 +93,10 @@ package actor ImportService: NodeComponent {
         return await runner.status
     }
 
+    private func deletedVM(withID id: UUID) async -> VMName? {
+        await registry.state?.deletedMachines?.first { $0.machine.definition.id == id }?.machine.name
+    }
+
     /// Why the cluster cannot take the VM.
     private func conflicts(of plan: ImportPlanner.Plan, from source: String) async -> [String] {
         let creation = plan.creation
@@ -111,12 +114,11 @@ package actor ImportService: NodeComponent {
             problems = ["The VM \(other.name) has the UUID of the source. Check whether you have already imported it."]
         }
         // The new VM would purge it. After a rollback, it has the only copy of the writes since the cutover.
-        if plan.kind == .warm,
-            let deleted = state.deletedMachines?.first(where: { $0.machine.definition.id == definition.id })?.machine.name
-        {
+        if plan.kind == .warm, let deleted = await deletedVM(withID: definition.id) {
+            // Several deleted VMs can have the same name.
             problems.append(
                 "The deleted VM \(deleted) has the UUID of the source. Delete it permanently: "
-                    + "apus vm restore \(deleted) && apus vm delete \(deleted) --purge")
+                    + "apus vm restore \(definition.id.uuidString.lowercased()) && apus vm delete \(deleted) --purge")
         }
         if let volume = creation.volume, !state.volumes.values.contains(volume) {
             problems.append("There is no volume \(volume). See: apus disk list")

@@ -34,7 +34,8 @@ struct ImportRecoveryTests {
             try await shell.run("apus import rollback web --yes; apus import remove web", on: 1)
             try await host.run("virsh start web --paused")
             #expect(try await shell.client.machines().isEmpty)
-            try await shell.refuse("apus vm import \(host.address)/web --warm --yes", with: "--purge")
+            let id = try await host.run("virsh domuuid web")
+            try await shell.refuse("apus vm import \(host.address)/web --warm --yes", with: "apus vm restore \(id)")
         }
     }
 
