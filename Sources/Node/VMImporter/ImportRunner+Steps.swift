@@ -19,7 +19,7 @@ struct SourceChanged: Error, CustomStringConvertible {
 /// The service has resumed a cutover too late to shut down the source VM.
 struct CutoverExpired: Error, CustomStringConvertible {
     var description: String {
-        "The request expired, because the node service restarted and did not resume it within "
+        "The request expired, because the node service restarted or lost quorum, and did not resume it within "
             + "\(ImportRecord.cutoverValidityMinutes) minutes. Request the cutover again."
     }
 }

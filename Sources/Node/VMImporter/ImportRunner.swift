@@ -30,7 +30,7 @@ actor ImportRunner: NodeComponent {
     /// The delay that the last pass asks for.
     var syncInterval = Duration.zero
     var poweredOffAt: ContinuousClock.Instant?
-    /// Whether the cutover was requested before this service started.
+    /// Whether the cutover was delayed by a service restart or a loss of quorum, so that it can expire.
     var isCutoverResumed: Bool
     private var failures = 0
     private var isStarted = false
@@ -127,7 +127,11 @@ actor ImportRunner: NodeComponent {
         while !record.life.phase.isFinal {
             try Task.checkCancellation()
             var delay = Duration.seconds(1)
-            do { delay = try await runNextStep() } catch { problem = error.message }
+            do { delay = try await runNextStep() } catch {
+                problem = error.message
+                // These errors have no attempt limit, and quorum can return hours later.
+                if record.life.phase == .cuttingOver { isCutoverResumed = true }
+            }
             if record.life.phase != .copying || delay > .zero { tools.slots.release(id) }
             await sleep(for: delay)
         }

@@ -27,7 +27,7 @@ struct ImportRecord: Codable, Hashable, Sendable {
 
     var name: VMName { creation.definition.name }
 
-    /// How long a restarted service can still execute a cutover request.
+    /// How long after its request an interrupted cutover can resume.
     static let cutoverValidityMinutes = 10
 
     var shutdownTimeoutSeconds: Int { cutover?.timeoutSeconds ?? CutoverRequest.defaultTimeoutSeconds }
