@@ -13,7 +13,11 @@ extension Bench {
             try await host.defineWriter("source", guest: apus.guest, dataMiB: 8_192)
             var (cutovers, coldImports): ([Double], [Double]) = ([], [])
             for number in 1...(runs + 4) / 5 {
-                let cold = try await timed { try await run("vm import \(host.address)/source --name cold\(number) --yes") }
+                // --detach prevents the fallback to a staged import, which is slower and would improve the ratio.
+                let cold = try await timed {
+                    try await run("vm import \(host.address)/source --name cold\(number) --yes --detach")
+                    try await run("import wait cold\(number)")
+                }
                 // A deleted VM keeps the UUID of the source, which would prevent the next import.
                 try await run("vm delete cold\(number) --purge --yes")
 
