@@ -35,8 +35,8 @@ func library(_ path: String, _ dependencies: [Target.Dependency] = []) -> Target
 func program(_ path: String, _ dependencies: [Target.Dependency]) -> Target {
     .executableTarget(name: name(path), dependencies: dependencies, path: path, swiftSettings: strict)
 }
-func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-    .testTarget(name: name, dependencies: dependencies, swiftSettings: strict)
+func tests(_ name: String, _ dependencies: [Target.Dependency], exclude: [String] = []) -> Target {
+    .testTarget(name: name, dependencies: dependencies, exclude: exclude, swiftSettings: strict)
 }
 func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
 
@@ -363,10 +363,9 @@ let package = Package(
         tests("ValidationTests", ["ClusterModel", "NodeHost", "NodeValidation", "SCSI", "SeededRandom", "Validation"]),
         tests("ValidationReportTests", ["ClusterAPI", "ClusterModel", "Validation", "ValidationReport"]),
         tests("VMDefinitionsTests", ["ClusterModel", "SeededRandom", "VMDefinitions"]),
-        .testTarget(
-            name: "ApplyTests",
-            dependencies: ["ApplyRules", "ClusterAPI", "ClusterModel", "ClusterRules", "Manifests", "SeededRandom", "VMDefinitions"],
-            exclude: ["fields.yaml"], swiftSettings: strict),
+        tests(
+            "ApplyTests", ["ApplyRules", "ClusterAPI", "ClusterModel", "ClusterRules", "Manifests", "SeededRandom", "VMDefinitions"],
+            exclude: ["fields.yaml"]),
         tests("VMImportTests", ["Checksums", "ClusterModel", "SeededRandom", "VMDefinitions", "VMImport"]),
         tests("DurableFilesTests", ["DurableFiles"]),
         tests("ExecutorsTests", ["Executors"]),
@@ -388,7 +387,7 @@ let package = Package(
         tests("SourceDisksTests", ["DiskImages", "Executors", "Lab", "Processes", "SeededRandom", "SourceDisks", "SourceHosts"]),
         tests("RecoveryPointsTests", ["DiskImages", "RecoveryPoints", "SeededRandom"]),
         tests("ResticTests", ["ClusterModel", "DiskImages", "NBDClient", "Restic", subprocess]),
-        tests("QMPTests", ["QMP", "UnixSockets", nioCore, nioPosix, subprocess]),
+        tests("QMPTests", ["QMP", "UnixSockets", nioCore, nioPosix, subprocess], exclude: ["Transcripts"]),
         tests("NodeIdentityTests", ["NodeIdentity", subprocess]),
         tests("OpenIDConnectTests", ["ClusterModel", "OpenIDConnect", crypto, cryptoExtras]),
         tests("SiteLinkTests", ["ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "SiteLink", logging]),
