@@ -286,7 +286,8 @@ struct CommandLineTests {
                 missing.errors.hasPrefix("apus: /tmp/apus-api-none.yaml cannot be read: there is no such file. `apus vm create --help`"))
             let endless = await CommandRun.apus(["vm", "create", "/dev/zero"], socket: server.socketPath)
             #expect(endless.status == 1)
-            #expect(await server.node.asked.filter { $0 == "POST /v1/machines" }.count == 2)
+            let creation = ["GET /v1/deleted-machines", "POST /v1/machines"]
+            #expect(await server.node.asked == creation + creation)
         }
     }
 

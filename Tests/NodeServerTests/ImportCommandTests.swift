@@ -38,7 +38,9 @@ struct ImportCommandTests {
             let refused = await CommandRun.apus(["vm", "import", file], socket: server.socketPath, input: "n\n")
             #expect(refused.status == 1)
             #expect(refused.errors.contains("Nothing was created."), "\(refused.errors)")
-            #expect(await server.node.asked.allSatisfy { $0.hasPrefix("GET ") })
+            let status = Endpoints.clusterStatus.description.description
+            let (deleted, create) = ("GET /v1/deleted-machines", "POST /v1/machines")
+            #expect(await server.node.asked == [status, status, deleted])
             // The fake node reports no configuration level, like an older version.
             #expect(refused.errors.contains("The guest needs virtio drivers."))
 
@@ -48,7 +50,7 @@ struct ImportCommandTests {
             let edited = await CommandRun.apus(
                 ["vm", "create", definition, "--image", "vda=\(server.folder)/web.qcow2"], socket: server.socketPath)
             #expect(edited.status == 0, "\(edited.errors)")
-            #expect(await server.node.asked.filter { !$0.hasPrefix("GET ") } == ["POST /v1/machines", "POST /v1/machines"])
+            #expect(await server.node.asked == [status, status, deleted, status, deleted, create, deleted, create])
         }
     }
 
