@@ -29,6 +29,8 @@ enum ImportText {
         let text =
             switch status.phase {
             case .copying, .cuttingOver, .finishing, .canceling: background(name)
+            case .ready where status.problem != nil:
+                "\(name) was copied. Read the message below, and then run: apus import cutover \(name)"
             case .ready: "\(name) is ready for the cutover, and its disks stay in sync. Cut over with: apus import cutover \(name)"
             case .completed:
                 cutoverTime(status).map { "\(name) was imported, and started \($0) after its source had powered off." }

@@ -61,6 +61,7 @@ enum Units {
     /// `300ms`, `1.5s`, `2min`. Spaces are ignored.
     /// - Throws: `ValidationError` unless it is between 1 ms and an hour.
     static func parseMilliseconds(_ text: String) throws -> Int {
+        guard Double(text)?.isFinite != true else { throw ValidationError("\"\(text)\" has no unit. Add ms, s or min.") }
         guard let milliseconds = Quantity.duration(text, in: .milliseconds), (1...3_600_000).contains(milliseconds) else {
             throw ValidationError("\"\(text)\" is not a valid duration. Use a value from 1ms to 60min, such as 300ms or 1.5s.")
         }
