@@ -15,9 +15,6 @@ if [ "${1:-}" = --release ]; then
 fi
 [ -n "${DEBUG_INFO:-}" ] || options+=(--disable-index-store -debug-info-format none)
 
-# The compilers allocate many small objects. Huge pages and larger caches in malloc save about a quarter of their time.
-export GLIBC_TUNABLES=${GLIBC_TUNABLES-glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864:glibc.malloc.tcache_count=4096}
-
 # The two copies of BoringSSL have over 500 C++ files, which spend half of their compile time in the same standard headers.
 clang=$(dirname "$(realpath "$(command -v "$swift")")")/clang
 if [ -z "${CC:-}" ] && [ -x "$clang" ]; then
