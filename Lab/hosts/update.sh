@@ -47,10 +47,10 @@ step "running the rolling update"
 mkdir -p "$share/update"
 cp "${new[@]}" "$share/update/"
 on n1 1800 "apus cluster update --packages /srv/share/update" || die "the rolling update failed"
+at n1 events | grep 'All hosts are up to date' || die "the command reported success before the update had ended"
 for host in n1 n2; do is_updated $host || die "$host does not run $version"; done
 eventually 120 "both sites have the same configuration level" has_level
 expect_replicating
-at n1 events
 
 # A live move sends only the changes since the last recovery point, so the journal at dr also verifies the replica.
 for vm in "${vms[@]}"; do

@@ -57,6 +57,20 @@ struct ReleaseUpdateTests {
         try #require(result.isSuccess, "\(result)")
     }
 
+    /// Polls the status across a restart of the node service, as the CLI of 0.3.0 does, until no update is in progress.
+    private func firstReportedEnd(asking client: NodeClient) async throws -> ClusterUpdateStatus {
+        var status: ClusterUpdateStatus?
+        let hasEnded = try await eventually(within: 90, every: 10) {
+            do throws(APIError) {
+                status = try await client.call(Endpoints.updateStatus)
+            } catch {
+                guard [.unreachable, .timeout].contains(error.code) else { throw error }
+            }
+            return status?.isUnderWay == false
+        }
+        return try #require(hasEnded ? status : nil)
+    }
+
     @Test("One that lacks room is left alone; with room it gets the release, restarts, and takes machines again", .timeLimit(.minutes(4)))
     func release() async throws {
         let stage = try ClusterStage.get()
@@ -73,7 +87,10 @@ struct ReleaseUpdateTests {
             if problem == nil {
                 try stage.signal(ClusterStage.n1, SIGTERM, "apusd")
             }
+            async let firstEnd = firstReportedEnd(asking: client)
             #expect(try await client.waiting(.seconds(90)).wait(for: task.id).task.outcome == (problem == nil ? .done : .failed))
+            let endEvent = try await firstEnd.lastEvent
+            #expect(endEvent > status.lastEvent, "The node reported a state from before the update as its end.")
             let hasEnded = try await eventually(within: 90, every: 200) {
                 status = try await client.call(Endpoints.updateStatus)
                 return !status.isUnderWay

@@ -115,10 +115,15 @@ extension MembershipService {
     }
 
     public func updateStatus() async throws(APIError) -> ClusterUpdateStatus {
-        guard let state = await context.engine.configuration() else {
+        guard let view = await context.engine.view, view.state.identity != nil else {
             throw error(.unreachable, "The cluster configuration is not available on \(node).")
         }
+        let state = view.state
         var status = Self.status(state)
+        // A restarted node can have a state from before the update, which clients would take for its successful end.
+        guard status.isUnderWay || view.standing.isCurrent else {
+            throw error(.unreachable, "\(node) is starting or has no quorum, so the update status is unknown. See: apus cluster status")
+        }
         if status.isUnderWay { status.cephProblem = CephRecovery(in: state, readings: environment.backendHealth.readings).obstacle }
         return status
     }
