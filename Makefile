@@ -109,8 +109,8 @@ simulate:
 
 demo: setup
 ifndef BIN
-	@[ -x $(BUILD)/debug/apusd ] || echo "The first build takes about half an hour on two slow cores, or a few minutes on a fast host. Later builds take seconds."
-	@for product in apus apusd apus-diskd apus-heartbeat apus-relay apus-lab-client; do $(DEBUG_BUILD) --product $$product || exit 1; done
+	@[ -x $(BUILD)/debug/apusd ] || echo "The first build takes about 15 minutes on two slow cores, or a few minutes on a fast host. Later builds take seconds."
+	@$(DEBUG_BUILD) --target PackagedPrograms
 endif
 	KEEP=$(KEEP) STORAGE=$(STORAGE) BIN=$(or $(BIN),$(BUILD)/debug) Lab/demo.sh
 
@@ -140,9 +140,7 @@ else
 	@Lab/setup.sh package
 ifndef BIN
 	@mkdir -p $(PACKAGES); options=$$(Packaging/language-data $(PACKAGES)/language-data.o) || exit 1; \
-	for product in apus apusd apus-diskd apus-heartbeat apus-relay apus-watchdog apus-lab-client; do \
-	  SWIFTPM_BUILD_DIR=$(abspath $(BUILD_FOLDER)) $(RELEASE_BUILD) $(LINKER) $$options --product $$product || exit 1; \
-	done
+	SWIFTPM_BUILD_DIR=$(abspath $(BUILD_FOLDER)) $(RELEASE_BUILD) $(LINKER) $$options --target PackagedPrograms
 endif
 	@Packaging/build.sh $(or $(BIN),$(BUILD_FOLDER)/release) $(PACKAGES)
 endif

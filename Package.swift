@@ -343,6 +343,7 @@ let package = Package(
         // A data centre on one machine, a simulated one, and chance that replays.
         library("Testing/Lab", ["ClusterAPI", "ClusterModel", "NodeClient", "NodeIdentity", "Processes", "UnixSockets"]),
         program("Sources/Testing/LabClient", ["UnixSockets", argumentParser]),
+        library("Testing/PackagedPrograms", ["apus", "apusd", "apus-diskd", "apus-heartbeat", "apus-relay", "apus-watchdog", "LabClient"]),
         library("Testing/SeededRandom"),
         library("Testing/Simulation", ["ClusterModel", "ClusterRules", "MachineRules", "ReservationRules", "SeededRandom"]),
         program("Sources/Testing/Simulate", ["Simulation", argumentParser]),

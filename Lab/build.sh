@@ -1,7 +1,8 @@
 #!/bin/bash
 # build.sh [--release] [OPTION...] - runs `swift build`. All make targets use it, so they reuse each other's work.
 #
-# DEBUG_INFO=1 adds debug information and the index store for editors. Changing this setting rebuilds everything.
+# DEBUG_INFO=1 adds debug information and the index store for editors, and recompiles single files instead of modules.
+# Changing this setting rebuilds everything.
 set -euo pipefail
 cd "$(dirname "$(realpath "$0")")/.."
 swift=${SWIFT:-swift}
@@ -12,6 +13,9 @@ if [ "${1:-}" = --release ]; then
   # With Swift's libraries linked in, the programs start faster and run where Swift is not installed.
   options+=(-c release --static-swift-stdlib)
   optimization=-O2
+elif [ -z "${DEBUG_INFO:-}" ] && [ "$(nproc)" -le 4 ]; then
+  # One compiler process per module needs about a third less CPU time than several, but cannot use many cores.
+  for option in -wmo -num-threads "$(nproc)" -disable-batch-mode -no-emit-module-separately-wmo; do options+=(-Xswiftc "$option"); done
 fi
 [ -n "${DEBUG_INFO:-}" ] || options+=(--disable-index-store -debug-info-format none)
 
@@ -29,4 +33,5 @@ if [ -z "${CC:-}" ] && [ -x "$clang" ]; then
   options+=(-Xcxx -include-pch -Xcxx "$header.pch")
 fi
 
-exec "$swift" build "${options[@]}" "$@"
+# With -wmo, the compiler prints this remark for every module, and no option suppresses it.
+"$swift" build "${options[@]}" "$@" | sed --unbuffered '/remark: .*Incremental compilation has been disabled/d'
