@@ -36,17 +36,20 @@ install_nodes() {
 # init_volume HOST LUN LABEL - creates a volume.
 init_volume() { run "$1" "apus disk init $(run "$1" "apus disk list" | awk -v lun="$2" '$1 == lun {print $2}') --label $3"; }
 
+# create_cluster NAME HOST... - creates a cluster of standalone nodes.
+create_cluster() {
+  local name=$1 host tokens=; shift
+  for host in "$@"; do eventually 180 "$host's node service" run "$host" "apus disk list"; done
+  for host in "${@:2}"; do tokens+=" --token $(run "$host" "apus node token" | sed -n 1p)"; done
+  deadline=600 run "$1" "apus cluster create $name --nodes $(IFS=,; echo "$*") ${tokens:---witness none} --skip-validation" ||
+    die "cannot create the cluster $name"
+}
+
 # form_cluster [--nvme|--kvm] [PACKAGE.deb...] - the hosts of `nodes` with these packages, a cluster of them, and the volumes vms and more.
 form_cluster() {
   install_nodes "$@"
   step "forming a cluster"
-  tokens=
-  for host in "${nodes[@]:1}"; do
-    eventually 180 "$host's node service" run "$host" "apus node token"
-    tokens+=" --token $(run "$host" "apus node token" 2>/dev/null | head -n 1)"
-  done
-  eventually 180 "n1's node service" run n1 "apus disk list"
-  deadline=300 run n1 "apus cluster create hosts --nodes $(IFS=,; echo "${nodes[*]}") $tokens --skip-validation"
+  create_cluster hosts "${nodes[@]}"
   init_volume n1 2 vms
   init_volume n1 3 more
 }

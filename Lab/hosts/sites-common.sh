@@ -9,21 +9,14 @@ vms=(thick thin)
 # at HOST ARGUMENTS - runs apus on a host, and ends the test if it fails.
 at() { on "$1" 600 "apus $2" || die "\`apus $2\` failed on $1"; }
 
-# form_site NAME LUN HOST... - creates a cluster, and a volume with the same name.
-form_site() {
-  local name=$1 lun=$2 host options=; shift 2
-  for host in "$@"; do eventually 180 "$host's node service" run "$host" "apus disk list"; done
-  for host in "${@:2}"; do options+=" --token $(at "$host" "node token" | sed -n 1p)"; done
-  at "$1" "cluster create $name --nodes $(IFS=,; echo "$*") ${options:---witness none} --skip-validation"
-  init_volume "$1" "$lun" "$name"
-}
-
 # pair_sites DR_HOST HQ_HOST... - creates both clusters and pairs them.
 pair_sites() {
   local token
   step "forming and pairing the clusters"
-  form_site hq 2 "${@:2}"
-  form_site dr 3 "$1"
+  create_cluster hq "${@:2}"
+  init_volume "$2" 2 hq
+  create_cluster dr "$1"
+  init_volume "$1" 3 dr
   token=$(at "$1" "site token --quota 2G --network br0=br0 --volume hq=dr --allow-moves")
   at "$2" "site add dr --address 10.90.0.${1#n} --token $token"
 }
