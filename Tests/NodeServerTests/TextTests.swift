@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterAPI
 import ClusterModel
 import Foundation
 import Testing
@@ -34,6 +35,22 @@ struct TextTests {
     @Test(
         "What is no time", arguments: ["", "300", "ms", "-1ms", "0ms", "61min", "1e9ms", "2h", "0x10ms", "1..5s", "999999999999999999999s"])
     func refusedTimes(text: String) { #expect(throws: ValidationError.self) { try Units.parseMilliseconds(text) } }
+
+    @Test("The error for a duration without a unit lists the units")
+    func durationWithoutUnit() {
+        let error = #expect(throws: ValidationError.self) { try Units.parseMilliseconds("300") }
+        #expect(error?.message == "\"300\" has no unit. Add ms, s or min.")
+    }
+
+    @Test("An import with an error does not claim that its disks stay in sync")
+    func importWithError() throws {
+        var status = try ImportStatus(name: VMName("web"), node: NodeName("n1"), source: "old:web", isWarm: true, startedAt: .now)
+        status.phase = .ready
+        #expect(ImportText.summary(status).contains("stay in sync"))
+        status.problem = "The source host is unreachable."
+        let text = ImportText.summary(status)
+        #expect(!text.contains("stay in sync") && text.hasSuffix("\nThe source host is unreachable."))
+    }
 
     @Test(
         "What operators write for a bandwidth",

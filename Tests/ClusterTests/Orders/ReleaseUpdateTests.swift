@@ -80,7 +80,7 @@ struct ReleaseUpdateTests {
         let request = UpdateClusterRequest(packages: nil, release: "trixie", nodes: [ClusterStage.n2])
         for (needed, problem) in [("5000000000", "/ on n2 has 858 MiB free"), ("500000000", nil)] as [(String, String?)] {
             try Data(needed.utf8).write(to: URL(filePath: node.runtimeFolder + "/needed"))
-            var status = try await client.call(Endpoints.updateCluster, body: request)
+            let status = try await client.call(Endpoints.updateCluster, body: request)
             #expect(status.isUnderWay && status.nodes == [ClusterStage.n2])
             let task = try #require(try await client.tasks().first { $0.title == "Updating the hosts" && $0.outcome == nil })
             // An update restarts the node service that the client uses.
@@ -89,13 +89,9 @@ struct ReleaseUpdateTests {
             }
             async let firstEnd = firstReportedEnd(asking: client)
             #expect(try await client.waiting(.seconds(90)).wait(for: task.id).task.outcome == (problem == nil ? .done : .failed))
-            let endEvent = try await firstEnd.lastEvent
-            #expect(endEvent > status.lastEvent, "The node reported a state from before the update as its end.")
-            let hasEnded = try await eventually(within: 90, every: 200) {
-                status = try await client.call(Endpoints.updateStatus)
-                return !status.isUnderWay
-            }
-            #expect(hasEnded && status.problem?.contains(problem ?? "-") ?? false == (problem != nil), "\(status)")
+            let end = try await firstEnd
+            #expect(end.lastEvent > status.lastEvent, "The node reported a state from before the update as its end.")
+            #expect(end.problem?.contains(problem ?? "-") ?? false == (problem != nil), "\(end)")
             #expect(FileManager.default.fileExists(atPath: node.runtimeFolder + "/boot") == (problem == nil), "whether it has restarted")
         }
         #expect(try #require(await stage.status(ClusterStage.n1)).nodes.allSatisfy { $0.state == .up })
