@@ -301,9 +301,12 @@ package actor SourceRunner {
             // These take no time, because the destination builds the machine meanwhile.
             async let isReached: Void = reachDestination()
             async let setup = setUpTransfer(allowedBlackout: allowedBlackout, compression: compression)
+            // A VM migrates only after its live restore, but this copy names the backup until the next reconciliation.
+            var machine = local.machine
+            machine.origin = nil
             let ready = try await tools.peerWithLongTimeout.prepareIncoming(
                 IncomingOffer(
-                    migration: id, machine: local.machine, source: tools.node, epoch: rules.epoch, acceleration: tools.acceleration,
+                    migration: id, machine: machine, source: tools.node, epoch: rules.epoch, acceleration: tools.acceleration,
                     qemuVersion: tools.qemuVersion, postCopy: order.postCopy, layout: local.process.layout.rawValue, hasRelay: true,
                     guest: await local.guestInfo, trackedDisks: trackedDisks, multifdChannels: channels,
                     concurrency: tools.departures?.capacity, generationID: local.process.generationID))
