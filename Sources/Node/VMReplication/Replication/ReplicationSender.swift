@@ -19,6 +19,8 @@ actor ReplicationSender {
         var task: Task<Void, Never>?
         /// Whether a planned move runs the cycles.
         var isExclusive = false
+        /// Whether the job only waits for its last cycle to end, and is then removed or replaced.
+        var isObsolete = false
         var requests: [UUID: Request] = [:]
         var cycleStartedAt = Duration.zero
         /// The entry of a long cycle in the task list. It also covers the retries of that cycle.
@@ -143,12 +145,18 @@ actor ReplicationSender {
         for entry in state.machines.values where entry.owner == own && entry.machine.isIncomplete != true {
             guard let replication = entry.replication, replication.role == .primary else { continue }
             let (id, interval) = (entry.machine.definition.id, Duration.seconds(replication.settings.intervalSeconds))
-            var job =
-                jobs[id]
-                ?? Job(
+            func newJob() -> Job {
+                Job(
                     name: entry.name, replication: replication, schedule: ReplicationSchedule(interval: interval),
-                    freezes: FreezeSchedule(vm: id))
-            guard job.replication.site == replication.site else { continue }
+                    freezes: FreezeSchedule(vm: id), requests: jobs[id]?.requests ?? [:])
+            }
+            var job = jobs[id] ?? newJob()
+            if job.isObsolete || job.replication.site != replication.site {
+                guard job.task == nil, !job.isExclusive else { continue }
+                // The new job takes over the requests at once, because the VM is still replicated.
+                job.listed?.abandon("The replication of \(job.name) was reconfigured, and starts again.")
+                job = newJob()
+            }
             if job.replication.settings.bytesPerSecond != replication.settings.bytesPerSecond { job.task?.cancel() }
             if replication.settings.isApplicationConsistent != true { job.meter.setFreezeProblem(nil) }
             (job.name, job.replication, job.schedule.interval) = (entry.name, replication, interval)
@@ -157,6 +165,7 @@ actor ReplicationSender {
         }
         for (id, job) in jobs where obsolete.contains(id) {
             job.task?.cancel()
+            jobs[id]?.isObsolete = true
             guard job.task == nil, !job.isExclusive else { continue }
             jobs[id] = nil
             job.listed?.abandon(Self.notReplicated.message)
@@ -175,6 +184,7 @@ actor ReplicationSender {
         guard let tools, tools.environment.gate.mayStart else { return }
         var schedules: [UUID: ReplicationSchedule] = [:]
         for (id, job) in jobs where !job.isExclusive && job.replication.settings.isTemporary != true && cleanups[id] == nil {
+            if job.isObsolete { continue }
             schedules[id] = job.schedule
             schedules[id]?.isRequested = !job.requests.isEmpty
         }
