@@ -50,6 +50,7 @@ busy=(
   'ClusterTests\.FailureStorm'
   'ClusterTests\.SiteMove'
   'ClusterTests\.Site'
+  'ClusterTests\.(Backend|CephHealth|DeviceModel|Import|OperationStorm|WarmImport)'
   'ClusterTests\.'
   'MigrationTests\.MigrationTests/(Adoption/(crash|shutdown)|HostCapabilities|Switchovers/thinDisk)'
 )
