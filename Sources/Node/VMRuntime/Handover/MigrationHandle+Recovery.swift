@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Logging
 import MachineRules
@@ -49,16 +50,29 @@ extension MigrationHandle {
     func recordInterruptedMigration() async {
         guard let migration = stored.outgoing, tools.departures[migration] == nil else { return }
         // The outcome stays unknown if the destination does not respond, or if the guest might have rebooted after a failed post-copy.
-        if stored.order?.postCopy == false, let destination = stored.destination,
-            let peer = peers.client(of: destination, waiting: .seconds(5)),
-            (try? await peer.incomingState(migration))?.phase == .running
-        {
+        if stored.order?.postCopy == false, let destination = stored.destination, await hasResumed(migration, on: destination) {
             return remember(
                 .completed, owner: destination, isRunning: true, "\(node) failed after the switchover. \(name) runs on \(destination).")
         }
         remember(
             .failed, owner: record?.owner ?? stored.destination ?? node, isRunning: false,
             "\(node) failed during the migration and no longer owns \(name). Check the VM with: apus vm show \(name)")
+    }
+
+    /// Whether the destination runs the guest. After a short outage of this node, it may still be waiting for the resume request.
+    private func hasResumed(_ migration: UUID, on destination: NodeName) async -> Bool {
+        guard let peer = peers.client(of: destination, waiting: .seconds(5)) else { return false }
+        let deadline = ContinuousClock.now + ResumeRequestWait.timeout * 2
+        repeat {
+            do {
+                let phase = try await peer.incomingState(migration).phase
+                if phase != .received { return phase == .running }
+            } catch {
+                log("failed to read the outcome of a migration from its destination", error, .info)
+                return false
+            }
+        } while await pause(for: .milliseconds(250)) && ContinuousClock.now < deadline
+        return false
     }
 
     /// Adds a migration to the history whose runner could not do so.
