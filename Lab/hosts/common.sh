@@ -41,7 +41,7 @@ create_cluster() {
   local name=$1 host tokens=; shift
   for host in "$@"; do eventually 180 "$host's node service" run "$host" "apus disk list"; done
   for host in "${@:2}"; do tokens+=" --token $(run "$host" "apus node token" | sed -n 1p)"; done
-  deadline=600 run "$1" "apus cluster create $name --nodes $(IFS=,; echo "$*") ${tokens:---witness none} --skip-validation" ||
+  deadline=300 run "$1" "apus cluster create $name --nodes $(IFS=,; echo "$*") ${tokens:---witness none} --skip-validation" ||
     die "cannot create the cluster $name"
 }
 
