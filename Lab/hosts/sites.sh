@@ -33,6 +33,8 @@ step "failing over"
 at n2 "replica failover --all --yes"
 for vm in "${vms[@]}"; do
   expect_running n2 "$vm"
+  at n2 "replica commit $vm --yes"
+  expect_running n2 "$vm"
   verify_journal n2 "$vm" 2
 done
 step "passed"
