@@ -33,7 +33,7 @@ eventually 60 "the guest counts on $victim" goes_on "$victim"
 boots=$(boot_ids) qemu=$(run "$victim" "pgrep qemu-system") began=$(run "$victim" "date +%s")
 
 step "the cluster switch fails for two minutes"
-end=$((SECONDS + 120))
+end=$((SECONDS + 120 * slowdown))
 "$hosts" split cluster0
 eventually 60 "$survivor reports $victim as isolated" has_state "$survivor" "$victim" isolated
 while [ $SECONDS -lt $end ]; do goes_on "$victim" || die "the guest has stopped"; done

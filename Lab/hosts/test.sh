@@ -30,7 +30,7 @@ eventually 120 "the machine is back on n2" runs_on n2
 eventually 60 "the guest counts on n2" goes_on n2
 step "a host is without networks for 15 s, while its guest writes"
 for network in cluster0 storage0 storage1; do "$hosts" cut n2 $network; done
-sleep 15
+sleep $((15 * slowdown))
 # One of the paths to the disks stays away.
 for network in cluster0 storage0; do "$hosts" mend n2 $network; done
 eventually 120 "the machine runs on n1" runs_on n1
@@ -47,9 +47,9 @@ eventually 60 "the guest goes on by that path" goes_on n2
 step "a host loses power, and the SAN still has a write of it"
 before=$(ticks n2)
 "$hosts" hold data2
-sleep 3
+sleep $((3 * slowdown))
 "$hosts" power-off n2
-sleep 20
+sleep $((20 * slowdown))
 ! runs_on n1 || die "the machine runs on n1 while an old write may land"
 "$hosts" let-go data2
 eventually 90 "the machine runs on n1" runs_on n1
