@@ -166,8 +166,11 @@ struct OutgoingSiteMove: SitePart {
     private func catchUp(_ cycles: ReplicationCycles) async throws {
         var durations: [Duration] = []
         repeat { durations.append(try await run(cycles).duration) } while local != nil && SiteMoveRules.catchUp(after: durations) == .again
-        guard memory != nil, SiteMoveRules.catchUp(after: durations) == .diverges else { return }
-        throw error(.failed, "\(name) changes its disks faster than they are replicated. Raise the bandwidth limit, or use --restart.")
+        guard memory != nil, SiteMoveRules.catchUp(after: durations) == .diverges, let last = durations.last else { return }
+        throw error(
+            .failed,
+            "The last replication cycle of \(name) took \(last.components.seconds) s, which is too long to pause the guest. "
+                + "Raise the bandwidth limit, reduce the guest's writes or the load on the nodes and storage, or use --restart.")
     }
 
     private func sendLive(
