@@ -90,6 +90,27 @@ struct ImportRecoveryTests {
         }
     }
 
+    @Test("a cutover request expires during a long loss of quorum, and the source keeps running", .timeLimit(.minutes(20)))
+    func quorumLoss() async throws {
+        try await withReadyImport { shell, host in
+            let peer = shell.lab.nodes[1]
+            try await shell.run("apus cluster quorum set --dynamic off --yes && apus cluster quorum set --witness none --yes")
+            try await host.cutLink()
+            try await shell.run("apus import cutover web --yes --timeout 1 --force --detach")
+            let processes = shell.lab.nodes[0].member.processes(named: "apusd")
+            try await peer.powerOff()
+            // The request is valid for ten minutes.
+            try await Task.sleep(for: .seconds(605))
+            try await host.restoreLink()
+            try await peer.powerOn()
+            try #require(await eventually(within: 180, every: 500) { try await status(shell).phase == .ready })
+            let problem = try await status(shell).problem ?? ""
+            #expect(problem.contains("The request expired"))
+            #expect(shell.lab.nodes[0].member.processes(named: "apusd") == processes, "A restart would also expire the request.")
+            try await host.run("virsh domstate web | grep paused; ! virsh dumpxml --inactive web | grep this-vm-was-moved-to-apus")
+        }
+    }
+
     private func status(_ shell: ShellLab) async throws -> ImportStatus { try await shell.client.call(Endpoints.importStatus, "web") }
 
     /// Runs `body` when the first node has made the first copy of the VM `web`.
