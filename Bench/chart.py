@@ -2,7 +2,7 @@
 from html import escape
 from math import log2
 
-from headlines import Headline
+from headlines import OVERLAP_NOTE, Headline
 
 TITLE = "Apus compared with libvirt"
 WIDTH, MARGIN, TOP, ROW_HEIGHT = 840, 20, 84, 46
@@ -16,7 +16,7 @@ def text(x: int, y: int, content: str, anchor: str = "start", size: int = 14, co
 
 def chart(items: list[Headline], caption: str) -> str:
     bottom = TOP + ROW_HEIGHT * len(items)
-    height = bottom + 40
+    height = bottom + 58
     # On a logarithmic scale, "twice as good" and "twice as bad" have the same length.
     scale = LONGEST_BAR / max(1.0, *(abs(log2(item.advantage)) for item in items))
     description = " ".join(f"{item.label}: Apus {item.ours}, libvirt {item.peer}, {item.verdict}." for item in items)
@@ -44,6 +44,7 @@ def chart(items: list[Headline], caption: str) -> str:
     parts += [
         f'<path d="M{AXIS} {TOP - 26}V{bottom}" stroke="{TEXT}"/>',
         text(MARGIN, bottom + 24, f"Ratios of medians, on a logarithmic scale. {caption}", size=12, color=MUTED),
+        text(MARGIN, bottom + 42, OVERLAP_NOTE, size=12, color=MUTED),
         "</svg>\n",
     ]
     return "\n".join(parts)

@@ -14,6 +14,7 @@ LABELS = {
     "guest-disk-read-32": "iSCSI reads, queue depth 32",
     "guest-disk-write-1": "iSCSI writes, queue depth 1",
 }
+OVERLAP_NOTE = "† marks results whose interquartile ranges overlap, so the difference may be noise."
 
 
 def number(value: float) -> str:
@@ -34,11 +35,14 @@ class Headline:
     ours: str
     peer: str
     advantage: float  # Above 1 if Apus is better.
+    overlaps: bool  # Whether the interquartile ranges of the two sides overlap.
 
     @property
     def verdict(self) -> str:
         factor = f"{max(self.advantage, 1 / self.advantage):.1f}"
-        return "about equal" if factor == "1.0" else f"{factor}× {'better' if self.advantage > 1 else 'worse'}"
+        if factor == "1.0":
+            return "about equal"
+        return f"{factor}× {'better' if self.advantage > 1 else 'worse'}{' †' if self.overlaps else ''}"
 
 
 def headlines(rows: list[Row]) -> list[Headline]:
@@ -49,5 +53,7 @@ def headlines(rows: list[Row]) -> list[Headline]:
         if min(ours, peer) <= 0:
             raise BenchError(f"The row {name} has a median that is not positive. Repeat its benchmark.")
         advantage = peer / ours if unit in ("s", "ms") else ours / peer
-        result.append(Headline(label, f"{number(ours)} {unit}", f"{number(peer)} {unit}", advantage))
+        sides = (row["ours"], row["peer"])
+        overlaps = max(side["lowerQuartile"] for side in sides) <= min(side["upperQuartile"] for side in sides)
+        result.append(Headline(label, f"{number(ours)} {unit}", f"{number(peer)} {unit}", advantage, overlaps))
     return result

@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 from chart import chart
-from headlines import find, headlines, number
+from headlines import OVERLAP_NOTE, find, headlines, number
 from records import PUBLISHED, ROOT, RUNS, BenchError, Row, Run, Spread, load, reports, save, single_origin
 
 PAGE, CHART, README = "Docs/performance.md", "Docs/pictures/performance.svg", "README.md"
@@ -38,7 +38,7 @@ def cells(row: Row) -> list[str]:
 
 def score(rows: list[Row]) -> str:
     goals = [row["met"] for row in rows if "met" in row]
-    return f"Apus meets {sum(goals)} of its {len(goals)} performance goals."
+    return f"Apus meets {sum(goals)} of the {len(goals)} performance goals that this run measured."
 
 
 def caveats(run: Run) -> list[str]:
@@ -68,6 +68,7 @@ def readme_paragraphs(rows: list[Row], source: str) -> list[str]:
     return [
         f"**Performance.** {source}",
         table(["Median", "Apus", "libvirt", "Apus is"], [[item.label, item.ours, item.peer, item.verdict] for item in headlines(rows)]),
+        f"{OVERLAP_NOTE} "
         "In the site move, Apus sends only the changes since the last replication, and libvirt copies the whole disk. "
         f"In its worst migration of the idle VM, Apus lost {number(lost['ours']['max'])} datagrams, and libvirt lost "
         f"{number(lost['peer']['max'])}. After a host loses power, its first VM restarts in {held} s, or in {taken} s if that host "

@@ -15,7 +15,9 @@ class BenchError(Exception):
 
 class Spread(TypedDict):
     min: float
+    lowerQuartile: float
     median: float
+    upperQuartile: float
     max: float
 
 

@@ -25,8 +25,9 @@ cp "$2.json" "$6"
 
 
 def row(name: str) -> Row:
-    return Row(name=name, unit="IOPS" if name.startswith("guest") else "s", runs=5, ours=Spread(min=1, median=2, max=3),
-               peer=Peer(name="x|y", min=8, median=8, max=8), ratio=0.25, goal="ratio <= 0.2", met=False)
+    return Row(name=name, unit="IOPS" if name.startswith("guest") else "s", runs=5,
+               ours=Spread(min=1, lowerQuartile=2, median=2, upperQuartile=2, max=3),
+               peer=Peer(name="x|y", min=8, lowerQuartile=8, median=8, upperQuartile=8, max=8), ratio=0.25, goal="ratio <= 0.2", met=False)
 
 
 class BenchTests(unittest.TestCase):
@@ -114,6 +115,17 @@ class BenchTests(unittest.TestCase):
         bars = ElementTree.fromstring(self.read(CHART)).findall("{*}rect[@x]")
         self.assertEqual([int(bar.attrib["x"]) < AXIS for bar in bars], [name.startswith("guest") for name in LABELS])
         self.assertEqual(len({bar.attrib["width"] for bar in bars}), 1)
+
+    def test_overlapping_ranges_are_marked(self) -> None:
+        report = json.loads(self.read("a.json"))
+        report["rows"][0]["ours"].update(upperQuartile=9, max=9)
+        report["rows"][1]["ours"] = Spread(min=1, lowerQuartile=9, median=16, upperQuartile=18, max=20)
+        self.write("a.json", json.dumps(report))
+        self.bench()
+        publish(self.root, None)
+        self.assertEqual(self.read(README).count("† |"), 1)
+        self.assertIn("idle 512 MiB VM | 2 s | 8 s | 4.0× better † |", self.read(README))
+        self.assertIn(">4.0× better †<", self.read(CHART))
 
     def test_check_finds_each_outdated_file(self) -> None:
         self.bench()
