@@ -20,6 +20,7 @@ export APUS_LAB=${APUS_LAB:-$PWD/Lab}
 # These mostly wait for timeouts.
 waiting=(
   'NodeServerTests\.'
+  'ClusterTests\.ImportRecoveryTests/quorumLoss'
   'ClusterTests\.(TwoNode|Quorum|Forced|Witness)'
   'ValidationLabTests\.'
   'ClusterTests\.(Three|Four|TwoLink)'
