@@ -51,8 +51,10 @@ busy=(
   'ClusterTests\.(Windows|Restore|DisasterRecovery)Tests'
   'ClusterTests\.FailureStorm'
   'ClusterTests\.SiteMove'
+  'ClusterTests\.Site[A-Q]'
   'ClusterTests\.Site'
   'ClusterTests\.(Backend|CephHealth|DeviceModel|Import|OperationStorm|WarmImport)'
+  'ClusterTests\.[A-L]'
   'ClusterTests\.'
   'MigrationTests\.MigrationTests/(Adoption/(crash|shutdown)|HostCapabilities|Switchovers/thinDisk)'
 )
