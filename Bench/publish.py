@@ -119,11 +119,6 @@ def publish(root: Path, path: Path | None) -> None:
 
 
 def check(root: Path) -> None:
-    if not (root / PUBLISHED).exists() and not (root / CHART).exists():
-        # No run is published, so only the markers can be checked.
-        for name in (PAGE, README):
-            with_section(root / name, [])
-        return
     for name, content in generate(root, load(root / PUBLISHED)).items():
         if not (root / name).exists() or (root / name).read_text("utf-8") != content:
             raise BenchError(f"{name} is out of date. Run: make bench-publish RESULTS={PUBLISHED}")

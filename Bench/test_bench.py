@@ -103,9 +103,10 @@ class BenchTests(unittest.TestCase):
         for text in ("", "[]", "{}", '{"a": 1}', self.read("a.json")):
             self.write("bad", text)
             self.assertRaises(BenchError, publish, self.root, self.root / "bad")
-        check(self.root)
+        self.bench()
         self.write(README, END + BEGIN)
-        self.assertRaisesRegex(BenchError, "must contain", check, self.root)
+        self.assertRaisesRegex(BenchError, "must contain", publish, self.root, None)
+        self.assertEqual([name for name in (PUBLISHED, CHART) if (self.root / name).exists()], [])
 
     def test_output_shows_wins_and_losses(self) -> None:
         self.bench()
@@ -134,5 +135,6 @@ class BenchTests(unittest.TestCase):
             check(self.root)
             self.write(name, self.read(name).replace(" 2", " 7"))
             self.assertRaisesRegex(BenchError, "out of date", check, self.root)
-        (self.root / PUBLISHED).unlink()
-        self.assertRaises(FileNotFoundError, check, self.root)
+        for name in (PUBLISHED, CHART):
+            (self.root / name).unlink()
+            self.assertRaises(FileNotFoundError, check, self.root)
