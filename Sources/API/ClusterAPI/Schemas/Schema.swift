@@ -73,7 +73,10 @@ extension Described {
     public static var notes: [String: Note] { [:] }
     public static var schema: Schema { RecordedSchemas.schema(of: Self.self) }
     /// With the types that it is in, but without their module.
-    public static var schemaName: String? { String(reflecting: Self.self).split(separator: ".").dropFirst().joined() }
+    public static var schemaName: String? {
+        // String(reflecting:) returns the same name, but first searches all protocol conformances of the program, for each new type.
+        _typeName(Self.self, qualified: true).split(separator: ".").dropFirst().joined()
+    }
 }
 extension Described where Self: CaseIterable & RawRepresentable, RawValue == String {
     public static var schema: Schema { .choice(allCases.map(\.rawValue)) }
