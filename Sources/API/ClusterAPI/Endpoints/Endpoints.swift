@@ -6,9 +6,8 @@ import Validation
 /// To add one, declare it in an extension of this type, and add a ``Route`` to the component that implements it. Its request and reply types
 /// conform to ``Described``. The OpenAPI document is generated from the routes.
 public enum Endpoints {
-    /// The node generates this large document at the first request, which takes seconds on a busy host.
     public static let openAPI = Endpoint<NoContent, OpenAPIDocument>(
-        .get, "/openapi.json", "Get this OpenAPI description", for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(30))
+        .get, "/openapi.json", "Get this OpenAPI description", for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(5))
     public static let ping = Endpoint<NoContent, NoContent>(
         .get, "/v1/ping", "Check that the node responds, and open a connection for later requests", for: .operators,
         allowsTagLimitedUsers: true, deadline: .seconds(5))
