@@ -69,7 +69,7 @@ test-all:
 	@Lab/setup.sh s3
 	@ALL=1 $(MAKE) test
 
-BACKUP_TESTS = Restic $(addprefix ClusterTests.,BackupMonthTests BackupTaskTests DisasterRecoveryTests \
+BACKUP_TESTS = Restic $(addprefix BackupLabTests.,BackupMonthTests BackupTaskTests DisasterRecoveryTests \
   ChangeTests/plans ChangeTests/runsAtOnce ChangeTests/runGoesOn ChangeTests/discardDuringBackup)
 test-backups: build-tests
 	@Lab/setup.sh files
@@ -95,13 +95,13 @@ storm: build-tests
 
 operation-storm: build-tests
 	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),100) APUS_STORAGE=$(STORAGE) APUS_ONLY=$(ONLY) APUS_SKIP=$(SKIP) \
-	  $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter ClusterTests.OperationStormTests
+	  $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter StormLabTests.OperationStormTests
 
 site-storm: build-tests
-	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),100) $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter ClusterTests.SiteStormTests
+	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),100) $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter StormLabTests.SiteStormTests
 
 site-soak: build-tests
-	APUS_CYCLES=$(or $(CYCLES),3000) $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter ClusterTests.SiteSoakTests
+	APUS_CYCLES=$(or $(CYCLES),3000) $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter StormLabTests.SiteSoakTests
 
 simulate:
 	$(RELEASE_BUILD) --product apus-simulate

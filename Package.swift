@@ -356,16 +356,18 @@ let package = Package(
             ]),
 
         // Pure, or with parts that need no lab.
+        .target(name: "CheckoutFiles", path: "Tests/CheckoutFiles", swiftSettings: strict),
         tests("ClusterModelTests", ["ClusterModel"]),
         tests("ClusterRulesTests", ["ClusterModel", "ClusterRules", "SeededRandom"]),
-        tests("SimulationTests", ["ClusterModel", "ClusterRules", "ReservationRules", "SeededRandom", "Simulation"]),
-        tests("MachineRulesTests", ["ClusterModel", "MachineRules", "SeededRandom"]),
+        tests("SimulationTests", ["CheckoutFiles", "ClusterModel", "ClusterRules", "ReservationRules", "SeededRandom", "Simulation"]),
+        tests("MachineRulesTests", ["CheckoutFiles", "ClusterModel", "MachineRules", "SeededRandom"]),
         tests("MigrationRulesTests", ["ClusterModel", "MachineRules", "MigrationRules", "SeededRandom"]),
-        tests("ValidationTests", ["ClusterModel", "NodeHost", "NodeValidation", "SCSI", "SeededRandom", "Validation"]),
+        tests("ValidationTests", ["CheckoutFiles", "ClusterModel", "NodeHost", "NodeValidation", "SCSI", "SeededRandom", "Validation"]),
         tests("ValidationReportTests", ["ClusterAPI", "ClusterModel", "Validation", "ValidationReport"]),
-        tests("VMDefinitionsTests", ["ClusterModel", "SeededRandom", "VMDefinitions"]),
+        tests("VMDefinitionsTests", ["CheckoutFiles", "ClusterModel", "SeededRandom", "VMDefinitions"]),
         tests(
-            "ApplyTests", ["ApplyRules", "ClusterAPI", "ClusterModel", "ClusterRules", "Manifests", "SeededRandom", "VMDefinitions"],
+            "ApplyTests",
+            ["CheckoutFiles", "ApplyRules", "ClusterAPI", "ClusterModel", "ClusterRules", "Manifests", "SeededRandom", "VMDefinitions"],
             exclude: ["fields.yaml"]),
         tests("VMImportTests", ["Checksums", "ClusterModel", "SeededRandom", "VMDefinitions", "VMImport"]),
         tests("DurableFilesTests", ["DurableFiles"]),
@@ -388,7 +390,7 @@ let package = Package(
         tests("SourceDisksTests", ["DiskImages", "Executors", "Lab", "Processes", "SeededRandom", "SourceDisks", "SourceHosts"]),
         tests("RecoveryPointsTests", ["DiskImages", "RecoveryPoints", "SeededRandom"]),
         tests("ResticTests", ["ClusterModel", "DiskImages", "NBDClient", "Restic", subprocess]),
-        tests("QMPTests", ["QMP", "UnixSockets", nioCore, nioPosix, subprocess], exclude: ["Transcripts"]),
+        tests("QMPTests", ["CheckoutFiles", "QMP", "UnixSockets", nioCore, nioPosix, subprocess], exclude: ["Transcripts"]),
         tests("NodeIdentityTests", ["NodeIdentity", subprocess]),
         tests("OpenIDConnectTests", ["ClusterModel", "OpenIDConnect", crypto, cryptoExtras]),
         tests("SiteLinkTests", ["ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "SiteLink", logging]),
@@ -403,7 +405,8 @@ let package = Package(
         tests(
             "NodeServiceTests",
             [
-                "ClusterAPI", "ClusterAdmin", "ClusterModel", "ClusterRules", "DataPath", "KernelDisks", "Membership", "NodeContext",
+                "CheckoutFiles", "ClusterAPI", "ClusterAdmin", "ClusterModel", "ClusterRules", "DataPath", "KernelDisks", "Membership",
+                "NodeContext",
                 "NodeHost",
                 "NodeIdentity", "NodeMonitoring", "NodeStorage", "NodeUsers", "RecoveryPoints", "SeededRandom", "VMBackup", "VMProcess",
                 "MachineRules", "Processes", "VMImporter", "VMReplication", "VMRuntime", logging,
@@ -417,7 +420,8 @@ let package = Package(
         tests(
             "NodeServerTests",
             [
-                "apus", "ClusterAPI", "ClusterModel", "NodeClient", "NodeIdentity", "NodeServer", "NodeService", "NodeValidation",
+                "CheckoutFiles", "apus", "ClusterAPI", "ClusterModel", "NodeClient", "NodeIdentity", "NodeServer", "NodeService",
+                "NodeValidation",
                 "SeededRandom", "Validation", argumentParser, lifecycle, logging, subprocess,
             ]),
         // A process of its own, to be killed and traced by the tests.
@@ -441,19 +445,23 @@ let package = Package(
         .target(
             name: "BrowserTesting",
             dependencies: [
-                "ClusterAPI", nioCore, nioFoundation, nioHTTP1, subprocess, .product(name: "AsyncHTTPClient", package: "async-http-client"),
+                "CheckoutFiles", "ClusterAPI", nioCore, nioFoundation, nioHTTP1, subprocess,
+                .product(name: "AsyncHTTPClient", package: "async-http-client"),
             ],
             path: "Tests/BrowserTesting", exclude: ["page.js"], swiftSettings: strict),
         tests("LabTests", ["CephProbe", "ClusterModel", "Lab", "LabTesting", subprocess]),
         tests(
             "ValidationLabTests",
             ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient", "NodeValidation", "SCSI", "Validation", subprocess]),
-        tests(
-            "ClusterTests",
-            [
-                "ClusterAPI", "ClusterModel", "ClusterStore", "Lab", "LabTesting", "Membership", "NodeClient", "NodeIdentity",
-                "SeededRandom", "Validation", crypto, subprocess,
-            ]),
+        // The fixtures of the following targets. It is a test target, because release builds cannot import Testing.
+        tests("ClusterTesting", ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient"]),
+        tests("QuorumLabTests", ["CheckoutFiles", "ClusterStore", "ClusterTesting", "Membership", subprocess]),
+        tests("FailoverLabTests", ["ClusterTesting"]),
+        tests("VMLabTests", ["CheckoutFiles", "ClusterTesting"]),
+        tests("StorageLabTests", ["ClusterTesting"]),
+        tests("BackupLabTests", ["ClusterTesting", crypto]),
+        tests("SiteLabTests", ["CheckoutFiles", "ClusterTesting"]),
+        tests("StormLabTests", ["ClusterTesting", "SeededRandom"]),
         tests(
             "ConsoleTests",
             [
@@ -472,4 +480,36 @@ let dataPath = [
 ]
 for target in package.targets where dataPath.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-O"], .when(configuration: .debug)))
+}
+
+// SwiftPM recompiles a module only when a declared dependency changes. But the module also depends on the memory layout of the types in its
+// indirect dependencies, so each target declares those too.
+for target in package.targets {
+    let direct = Set(target.dependencies.compactMap(\.targetName))
+    target.dependencies += package.dependencyClosure(of: direct).subtracting(direct).sorted().map { .byName(name: $0) }
+}
+
+extension Package {
+    /// Returns these targets and all targets that they depend on.
+    func dependencyClosure(of names: Set<String>) -> Set<String> {
+        let next = names.union(targets.filter { names.contains($0.name) }.flatMap { $0.dependencies.compactMap(\.targetName) })
+        return next == names ? names : dependencyClosure(of: next)
+    }
+
+    /// Removes all targets that these do not need. `Lab/build.sh` appends a call to its copy of this file, because SwiftPM builds either all
+    /// tests or none.
+    func keepOnly(_ names: Set<String>) {
+        var kept = dependencyClosure(of: names)
+        if kept.contains("LabTesting") { kept.formUnion(dependencyClosure(of: ["PackagedPrograms"])) }
+        targets.removeAll { !kept.contains($0.name) }
+        products.removeAll { ($0 as? Product.Executable)?.targets.allSatisfy(kept.contains) == false }
+    }
+}
+
+extension Target.Dependency {
+    /// The name of the target, if it belongs to this package.
+    var targetName: String? {
+        guard case .byNameItem(let name, _) = self else { return nil }
+        return name
+    }
 }

@@ -1,4 +1,4 @@
-# ClusterTests.ApplyLabTests runs this playbook on node n1 of a lab, with an operator's token for n2 in the environment.
+# VMLabTests.ApplyLabTests runs this playbook on node n1 of a lab, with an operator's token for n2 in the environment.
 - name: Test the collection
   hosts: localhost
   gather_facts: false

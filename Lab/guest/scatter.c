@@ -2,7 +2,7 @@
  *
  * About ten times per second, a step fills 4 KiB that no other step writes, and then stores the number of steps in block 0.
  * Step 0 writes the last block. Prints "SCATTER from n" with the number that it finds at its start, and "SCATTER n" after each step.
- * Tests/ClusterTests/Sites/ScatterGuest.swift computes the same content. */
+ * Tests/SiteLabTests/Support/ScatterGuest.swift computes the same content. */
 #define _GNU_SOURCE
 #include <err.h>
 #include <fcntl.h>

@@ -5,7 +5,7 @@
  *   2. It writes the same text to block 0 of root. After a boot, it continues from that number.
  *   3. It prints "STEP N BOOT ID" on the serial port. The first line of a boot has the number that it found on the disk.
  * The driver negotiates no write cache, so a printed step is durable. The guest shuts down on the ACPI power button of a q35 machine.
- * Tests/ClusterTests/Support/DiskModel.swift computes the same content. */
+ * Tests/ClusterTesting/VMs/DiskModel.swift computes the same content. */
 typedef unsigned char u8;
 typedef unsigned short u16;
 typedef unsigned u32;

@@ -1,4 +1,5 @@
 import ApplyRules
+import CheckoutFiles
 import ClusterAPI
 import ClusterModel
 import ClusterRules
@@ -22,7 +23,7 @@ struct ModelCluster {
 
     /// The documents of `fields.yaml`.
     static func fieldDocuments() throws -> [String] {
-        let file = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "fields.yaml")
+        let file = Checkout.url("Tests/ApplyTests/fields.yaml")
         return try String(contentsOf: file, encoding: .utf8).split(separator: "\n").map { String($0) }.filter { $0.hasPrefix("---") }
     }
 

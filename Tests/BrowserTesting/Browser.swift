@@ -1,3 +1,4 @@
+import CheckoutFiles
 import ClusterAPI
 import Foundation
 
@@ -158,7 +159,7 @@ public struct Browser: Sendable {
     }
 
     private static let functions = Result {
-        try String(contentsOf: URL(filePath: #filePath).deletingLastPathComponent().appending(path: "page.js"), encoding: .utf8)
+        try String(contentsOf: Checkout.url("Tests/BrowserTesting/page.js"), encoding: .utf8)
     }
 
     private func eventually(within limit: Duration = patience, _ isSo: () async throws -> Bool) async throws -> Bool {

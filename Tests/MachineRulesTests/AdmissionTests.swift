@@ -1,3 +1,4 @@
+import CheckoutFiles
 import Foundation
 import MachineRules
 import Testing
@@ -41,7 +42,7 @@ struct AdmissionTests {
 
     @Test("The tables in the manual match the rule")
     func manual() throws {
-        let page = URL(filePath: #filePath).appending(path: "../../../Docs/operations.md").standardized
+        let page = Checkout.url("Docs/operations.md")
         let text = try String(contentsOf: page, encoding: .utf8)
         let start = try #require(text.range(of: "<!-- admission tables -->\n")).upperBound
         let end = try #require(text.range(of: "<!-- end of admission tables -->")).lowerBound

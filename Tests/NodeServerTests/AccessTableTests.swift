@@ -1,3 +1,4 @@
+import CheckoutFiles
 import ClusterAPI
 import ClusterModel
 import Foundation
@@ -27,7 +28,7 @@ struct AccessTableTests {
 
     @Test("The manual has it as it is")
     func manual() throws {
-        let folder = URL(filePath: #filePath).appending(path: "../../../Docs").standardized
+        let folder = Checkout.url("Docs")
         let pages = try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)
             .filter { $0.pathExtension == "md" }
         let page = try #require(pages.first { (try? String(contentsOf: $0, encoding: .utf8))?.contains(Self.start) == true })

@@ -1,3 +1,4 @@
+import CheckoutFiles
 import Foundation
 import Testing
 
@@ -91,14 +92,13 @@ struct ConsoleCoverageTests {
         let leaves = try JSONDecoder().decode(Help.self, from: Data(run.output.utf8)).command.leaves().filter { !$0.path.isEmpty }
         let commands = leaves.map { (path: Self.canonicalPath($0.path), options: $0.options) }
         #expect(commands.count > 50)
-        let root = URL(filePath: #filePath).appending(path: "../../..").standardized
-        let manual = try String(contentsOf: root.appending(path: "Docs/console.md"), encoding: .utf8)
+        let manual = try String(contentsOf: Checkout.url("Docs/console.md"), encoding: .utf8)
         let section = try #require(manual.components(separatedBy: "## Limitations").last?.components(separatedBy: "\n## ").first)
         let cells = section.split(separator: "\n").filter { $0.hasPrefix("| `") }.compactMap { $0.split(separator: "|").first }
         let documented = cells.flatMap { $0.matches(of: /`(?:apus )?([a-z][a-z -]*?)(?: --[^`]*| \.\.\.)?`/).map { String($0.1) } }
         let exceptions = documented.map { Self.canonicalPath($0) }
 
-        let web = root.appending(path: "Web")
+        let web = Checkout.url("Web")
         let files = try #require(FileManager.default.enumerator(at: web, includingPropertiesForKeys: nil)).compactMap { $0 as? URL }
         let pages = try files.filter { $0.pathExtension == "js" }.map { try String(contentsOf: $0, encoding: .utf8) }.joined()
         for (path, _) in commands {

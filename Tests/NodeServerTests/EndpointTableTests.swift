@@ -1,3 +1,4 @@
+import CheckoutFiles
 import ClusterAPI
 import ClusterModel
 import Foundation
@@ -37,7 +38,7 @@ struct EndpointTableTests {
 
     @Test("Every declared endpoint has a route")
     func declarationsHaveRoutes() throws {
-        let folder = URL(filePath: #filePath).appending(path: "../../../Sources/API/ClusterAPI/Endpoints").standardized
+        let folder = Checkout.url("Sources/API/ClusterAPI/Endpoints")
         let files = try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)
         let source = try files.map { try String(contentsOf: $0, encoding: .utf8) }.joined()
         let declared = source.matches(of: /\.(get|post|delete),\s+"([^"]+)"/).map { "\($0.1.uppercased()) \($0.2)" }
@@ -150,7 +151,7 @@ struct EndpointTableTests {
 
     @Test("The console's types are what the description says")
     func consoleTypes() async throws {
-        let script = URL(filePath: #filePath).appending(path: "../../../Web/types/api.js").standardized.path
+        let script = Checkout.url("Web/types/api.js").path
         let text = String(decoding: try APICoding.encoder.encode(document), as: UTF8.self)
         let run = await CommandRun.runApart("/usr/bin/env", ["node", script, "--check"], input: text)
         #expect(run.status == 0, "\(run)")

@@ -1,3 +1,4 @@
+import CheckoutFiles
 import ClusterAPI
 import ClusterModel
 import Foundation
@@ -87,7 +88,7 @@ actor FakeNode {
 
     private static let scripted: [Route<FakeNode>] = [
         Route(Endpoints.backUpMachine) { try await $0.backUp($1.name()) },
-        Route(Endpoints.downloadFiles) { _, _ in FileReply(path: #filePath) },
+        Route(Endpoints.downloadFiles) { _, _ in FileReply(path: Checkout.url("Tests/NodeServerTests/FakeNode.swift").path) },
         Route(Endpoints.cancelBackup) { try await $0.cancelBackup(of: $1.name()) },
         Route(Endpoints.cancelMigration) { node, _ in await node.cancelMigration() },
         Route(Endpoints.clusterStatus) { node, _ in await node.report },

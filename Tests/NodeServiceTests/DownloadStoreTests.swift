@@ -1,3 +1,4 @@
+import CheckoutFiles
 import ClusterAPI
 import ClusterModel
 import Foundation
@@ -18,7 +19,10 @@ struct DownloadStoreTests {
         let download = try await store.prepare(for: web) { path in
             try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: false)
             for number in 0..<fileCount { try Data("ok".utf8).write(to: URL(filePath: "\(path)/-file \(number)")) }
-            if fileCount == 0 { try FileManager.default.createSymbolicLink(atPath: path + "/link", withDestinationPath: #filePath) }
+            if fileCount == 0 {
+                try FileManager.default.createSymbolicLink(
+                    atPath: path + "/link", withDestinationPath: Checkout.url("Tests/NodeServiceTests/DownloadStoreTests.swift").path)
+            }
         }
         let content = try Data(contentsOf: URL(filePath: await store.file(download.id).path))
         let (name, start): (String, [UInt8]) = fileCount == 1 ? ("-file 0", Array("ok".utf8)) : ("web-files.tar.gz", [0x1f, 0x8b])

@@ -1,3 +1,4 @@
+import CheckoutFiles
 import ClusterModel
 import Foundation
 import Testing
@@ -7,7 +8,7 @@ import Testing
 /// The script of the package that updates a host, with an `apt-get` that does as a test says. `Lab/upgrade.sh` tries the real one, with power cuts.
 @Suite("A host's update")
 struct HostUpdateTests {
-    private static let script = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../Packaging/host-update").path
+    private static let script = Checkout.url("Packaging/host-update").path
 
     /// - Parameter apt: A shell script; `$FOLDER` is there for its notes.
     /// - Returns: What the node service reads in the end, and the calls of `apt-get`.

@@ -1,3 +1,4 @@
+import CheckoutFiles
 import ClusterModel
 import Foundation
 import SeededRandom
@@ -9,7 +10,7 @@ struct QuantityTests {
     /// The web console's parser is tested with the same file.
     @Test("Each spelling has its documented meaning")
     func spellings() throws {
-        let file = URL(filePath: #filePath).appending(path: "../../../Web/tests/quantities.json").standardized
+        let file = Checkout.url("Web/tests/quantities.json")
         let tables = try JSONDecoder().decode([String: [String: UInt64?]].self, from: Data(contentsOf: file))
         let parsers: [String: (String) -> UInt64?] = [
             "ms": { Quantity.duration($0, in: .milliseconds).map { UInt64($0) } }, "MiB": Quantity.mebibytes,

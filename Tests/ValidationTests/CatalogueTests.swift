@@ -1,3 +1,4 @@
+import CheckoutFiles
 import Foundation
 import Testing
 import Validation
@@ -33,7 +34,7 @@ struct CatalogueTests {
 
     @Test("A node knows every question that there is")
     func questions() throws {
-        let folder = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../Sources/Node/NodeValidation").standardized
+        let folder = Checkout.url("Sources/Node/NodeValidation")
         let files = try #require(FileManager.default.enumerator(at: folder, includingPropertiesForKeys: nil))
         let sources = try files.compactMap { $0 as? URL }.filter { $0.pathExtension == "swift" }.map {
             try String(contentsOf: $0, encoding: .utf8)

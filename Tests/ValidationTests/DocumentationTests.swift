@@ -1,3 +1,4 @@
+import CheckoutFiles
 import Foundation
 import Testing
 
@@ -8,7 +9,7 @@ import Testing
 struct DocumentationTests {
     private let text: String
     init() throws {
-        let docs = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../Docs").standardized
+        let docs = Checkout.url("Docs")
         let pages = ["validation.md", "validation-tests.md", "validation-windows.md"]
         text = try pages.map { try String(contentsOf: docs.appendingPathComponent($0), encoding: .utf8) }.joined(separator: "\n")
     }

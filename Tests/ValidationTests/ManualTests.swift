@@ -1,10 +1,11 @@
+import CheckoutFiles
 import Foundation
 import Testing
 
 /// The pages of the manual lead to each other, and messages of the programs lead to pages.
 @Suite("The manual")
 struct ManualTests {
-    private static let root = URL(filePath: #filePath).appending(path: "../../..").standardized
+    private static let root = Checkout.url(".")
 
     @Test("Every link leads to a file, and to a heading in it")
     func links() throws {

@@ -1,3 +1,4 @@
+import CheckoutFiles
 import ClusterAPI
 import ClusterModel
 import DataPath
@@ -140,7 +141,7 @@ struct MetricsTests {
         return Set(try MetricsReader(metrics.page.text).kinds.keys)
     }
     private static func document(_ path: String) throws -> String {
-        let root = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../../Docs").standardized
+        let root = Checkout.url("Docs")
         return try String(contentsOf: root.appending(path: path), encoding: .utf8)
     }
 

@@ -1,3 +1,4 @@
+import CheckoutFiles
 import Foundation
 import Synchronization
 
@@ -10,8 +11,7 @@ struct Transcript: Sendable {
     let steps: [Step]
 
     init(_ name: String) throws {
-        let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .appendingPathComponent("Transcripts/\(name).txt")
+        let file = Checkout.url("Tests/QMPTests/Transcripts").appending(path: "\(name).txt")
         steps = try String(contentsOf: file, encoding: .utf8).split(separator: "\n").map { line in
             switch line.prefix(3) {
             case "<- ": .fromQEMU(String(line.dropFirst(3)))

@@ -1,11 +1,11 @@
+import CheckoutFiles
 import Foundation
 import Simulation
 import Testing
 
 @Suite("Scenarios")
 struct ScenarioTests {
-    static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-        .appending(path: "Scenarios")
+    static let folder = Checkout.url("Tests/Scenarios")
     static let files =
         ((try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []).filter { $0.hasSuffix(".scenario") }.sorted()
 

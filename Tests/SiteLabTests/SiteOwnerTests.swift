@@ -1,0 +1,46 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import LabTesting
+import NodeClient
+import Testing
+
+@testable import ClusterTesting
+
+@Suite("Ownership after replication has stopped", .enabled(if: geteuid() == 0, "The lab needs root."))
+struct SiteOwnerTests {
+    @Test("A stale replica does not run beside its VM, and a deleted superseded VM can be undeleted", .timeLimit(.minutes(14)))
+    func staleReplica() async throws {
+        try await TwoSites.run { sites in
+            let (hq, dr) = (sites.hq, sites.dr)
+            let guest = try await sites.guest(1, starts: false) { $0.firmware = .bios }
+            try await guest.replicate(every: "1h")
+            try await hq.apus("vm start web1")
+            try await hq.apus("replica remove web1")
+            try #require(try await eventually(within: 60) { try await dr.status(of: guest.name)?.replication?.isStale == true })
+            #expect(try await dr.apus("replica list").contains(/web1 +replica +hq +n1 +stale/))
+            #expect(try await dr.apus("cluster status").matches(of: /no longer replicates/).count == 1)
+            let metrics = try await dr.node().exec(["curl", "-s", "--unix-socket", "/run/apus/apusd.sock", "http://node/metrics"]).output
+            #expect(metrics.contains(/apus_replication_stale\{machine="web1".*\} 1/))
+            #expect(try await dr.attempt("replica failover web1 --yes").errors.contains("Site hq runs web1"))
+            let all = try await dr.attempt("replica failover --all --yes")
+            #expect((all.output + all.errors).contains("skipped") && guest.node(at: dr) == nil)
+
+            try await dr.apus("replica failover web1 --yes --force")
+            #expect(try await hq.attempt("replica add web1 --to dr").errors.contains("Decide which copy to keep"))
+            #expect(guest.node(at: hq) != nil && guest.node(at: dr) != nil)
+            try await hq.apus("vm stop web1 --force")
+            #expect(try await hq.attempt("vm start web1").errors.contains("Site dr took over web1"))
+            try await hq.apus("replica add web1 --to dr --every 1h")
+            try #require(try await eventually(within: 60) { try await hq.status(of: guest.name)?.replication?.role == .superseded })
+
+            try await hq.apus("vm delete web1 --yes")
+            #expect(try await dr.attempt("replica sync web1").errors.contains("apus vm restore"))
+            try await hq.apus("vm restore web1")
+            try await hq.apus("replica failback web1")
+            try await dr.apus("replica sync web1")
+            #expect(try await guest.points(at: hq).contains { $0.isPinned })
+        }
+    }
+}

@@ -1,0 +1,55 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import LabTesting
+import NodeClient
+import Testing
+
+@testable import ClusterTesting
+
+@Suite("Protection across restores and site moves", .enabled(if: geteuid() == 0, "The lab needs root."))
+struct SiteProtectionTests {
+    @Test("A restored VM keeps its policy and replication, and a move warns that its backups end", .timeLimit(.minutes(14)))
+    func restoreAndMove() async throws {
+        let repository = FileManager.default.temporaryDirectory.appending(path: "apus-protection-\(UUID())").path
+        defer { try? FileManager.default.removeItem(atPath: repository) }
+        try await TwoSites.run { sites in
+            let (hq, dr) = (sites.hq, sites.dr)
+            let guest = try await sites.guest(1, starts: false)
+            try await hq.apus("vm set web1 priority=high")
+            try await hq.apus("replica add web1 --to dr --every 1h")
+            try await hq.apus("replica sync web1")
+            try await hq.apus("backup add nightly web1 --to \(repository) --no-verify")
+            try await hq.apus("backup run nightly")
+
+            // After a purge, only the backup has the settings.
+            #expect(try await hq.attempt("vm delete web1 --yes --purge").errors.contains("Site dr keeps the replica"))
+            let points = try await dr.client().call(Endpoints.recoveryPoints, guest.name).map(\.id)
+            #expect(try await hq.attempt("backup restore web1 --stopped").errors.contains("apus replica remove web1"))
+            #expect(try await hq.status(of: guest.name)?.policy?.priority == .high)
+            #expect(try await hq.attempt("replica sync web1").errors.contains("apus replica remove web1"))
+            #expect(try await dr.client().call(Endpoints.recoveryPoints, guest.name).first?.id == points.first)
+            try await dr.apus("replica remove web1 --yes")
+            try await hq.apus("replica sync web1")
+
+            // The deleted VM keeps its UUID and its replica.
+            try await hq.apus("vm delete web1 --yes")
+            #expect(try await hq.attempt("backup restore web1 --stopped").errors.contains("apus replica remove web1"))
+            #expect(try await hq.status(of: guest.name)?.policy?.priority == .high)
+            #expect(try await hq.attempt("replica sync web1").errors.contains("apus replica remove web1"))
+            try await hq.apus("vm start web1")
+            _ = try await dr.attempt("replica failover --all --yes")
+            #expect(try await dr.attempt("replica failover web1 --yes").errors.contains("has deleted web1"))
+            #expect(try await dr.status(of: guest.name)?.replication?.role == .replica)
+            try await hq.apus("vm stop web1 --force")
+            try await dr.apus("replica remove web1 --yes")
+            try await hq.apus("replica sync web1")
+
+            #expect(try await dr.apus("replica failover web1 --plan").contains("No backup plan of this site includes web1"))
+            #expect(try await hq.apus("vm migrate web1 --to dr/ --plan").contains("no longer backs up web1"))
+            #expect(try await hq.attempt("vm migrate web1 --to dr/").errors.contains("no longer backs up web1"))
+            #expect(try await dr.status(of: guest.name)?.replication?.role == .primary)
+        }
+    }
+}

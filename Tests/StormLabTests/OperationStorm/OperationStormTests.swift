@@ -1,0 +1,59 @@
+import Foundation
+import Lab
+import LabTesting
+import Testing
+
+@testable import ClusterTesting
+
+/// Goal: no combination of operations, cancellations and failures corrupts data, reboots a guest or leaks space.
+///
+/// Method: each round runs two or three commands at once on throttled storage, and then compares the cluster with a model.
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+struct OperationStormTests {
+    @Test("Concurrent operations keep all disks, copies and guests intact")
+    func storm() async throws {
+        let settings = try await StormSettings(ProcessInfo.processInfo.environment)
+        print("    To repeat: make operation-storm SEED=\(settings.seed) MINUTES=\(settings.minutes) STORAGE=\(settings.storage)")
+        let directory = "/tmp/apus-storm-\(UUID().uuidString.prefix(8))"
+        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        try await TwoSites.run(hq: settings.storage.usualNodeCount, dr: 1, storage: settings.storage) { sites in
+            guard settings.includes("warm-import") else {
+                return try await OperationStorm(sites, settings: settings, directory: directory).run()
+            }
+            try await LabSourceHost.with(in: sites.hq.lab) { host in
+                try await OperationStorm(sites, settings: settings, directory: directory, sourceHost: host).run()
+            }
+        }
+    }
+}
+
+/// The options of `make operation-storm`.
+struct StormSettings: Sendable {
+    let seed: UInt64
+    let minutes: Double
+    let storage: LabStorage
+    private let selected: Set<String>
+
+    @MainActor
+    init(_ environment: [String: String]) throws {
+        guard let seed = UInt64(environment["APUS_SEED"] ?? "1"), let minutes = Double(environment["APUS_MINUTES"] ?? "3"),
+            (0...100_000).contains(minutes)
+        else { throw Unexpected("SEED and MINUTES must be numbers that are not negative.") }
+        (self.seed, self.minutes) = (seed, minutes)
+        storage = try LabStorage(environment: environment, allowing: [.iscsi, .ceph, .mixed])
+        let unavailable: [String] = storage.hasCeph ? [] : StormOperation.onCeph.map(\.name) + StormFault.onCeph.map(\.rawValue)
+        let names: [String] = StormOperation.all.map(\.name) + StormFault.allCases.map(\.rawValue)
+        let known = names.filter { !unavailable.contains($0) }
+        let lists = ["APUS_ONLY", "APUS_SKIP"].map { (environment[$0] ?? "").split(separator: ",").map(String.init) }
+        if let name = lists.joined().first(where: { !known.contains($0) }) {
+            throw Unexpected("This storage has no operation or fault \"\(name)\". Use one of: \(known.joined(separator: ", "))")
+        }
+        selected = Set(lists[0].isEmpty ? known : lists[0]).subtracting(lists[1])
+    }
+
+    var faults: [StormFault] { StormFault.allCases.filter { includes($0.rawValue) } }
+
+    /// Whether an operation or a fault is selected.
+    func includes(_ name: String) -> Bool { selected.contains(name) }
+}

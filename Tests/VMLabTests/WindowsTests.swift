@@ -1,0 +1,153 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import LabTesting
+import NodeClient
+import Testing
+
+@testable import ClusterTesting
+
+/// The devices of a machine that is made for Windows, as another guest sees them.
+///
+/// Goal: what its TPM keeps is never lost, wherever the machine runs.
+@Suite(
+    .serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."),
+    .enabled(if: FileManager.default.fileExists(atPath: "/dev/fuse"), "A TPM needs /dev/fuse."))
+struct WindowsTests {
+    private let n1 = ClusterStage.n1
+    private let n2 = ClusterStage.n2
+
+    /// Gives a command to the TPM, and prints its answer in hexadecimal digits.
+    private static func ask(_ bytes: [UInt8]) -> String {
+        let text = bytes.map { "\\x" + ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        return "exec 3<>/dev/tpm0; printf '\(text)' >&3; dd bs=4096 count=1 <&3 2>/dev/null | hexdump -v -e '1/1 \"%02x\"'"
+    }
+    /// TPM2_NV_DefineSpace of 8 bytes at 01500001h, in the name of the owner (TPM 2.0 part 3, 31.3).
+    private static let defineSpace = ask([
+        0x80, 0x02, 0, 0, 0, 0x2d, 0, 0, 0x01, 0x2a, 0x40, 0, 0, 0x01, 0, 0, 0, 0x09, 0x40, 0, 0, 0x09, 0, 0, 0, 0, 0, 0, 0, 0, 0x0e, 0x01,
+        0x50, 0, 0x01, 0, 0x0b, 0, 0x04, 0, 0x04, 0, 0, 0, 0x08,
+    ])
+    /// TPM2_NV_ReadPublic of it (31.6).
+    private static let readSpace = ask([0x80, 0x01, 0, 0, 0, 0x0e, 0, 0, 0x01, 0x69, 0x01, 0x50, 0, 0x01])
+
+    @Test("Secure Boot, a tablet, and a TPM that keeps what it has when its machine moves and when its node dies", .timeLimit(.minutes(10)))
+    func devices() async throws {
+        let stage = try MachinesTrait.get().stage
+        for node in ClusterStage.nodes {
+            try await stage.lab.guest().makeImage(at: stage.node(node).stateFolder + "/signed.img", options: ["--signed"])
+        }
+        let machine = GuestMachine(stage, number: 6)
+        let definition = VMDefinition(
+            name: machine.name, id: machine.id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .uefi,
+            disks: [VMDisk(name: "root", byteCount: 64 << 20)], interfaces: [], guest: .windows)
+        let client = try machine.client(n1)
+        _ = try await client.createMachine(CreateMachineRequest(definition: definition, image: "/var/lib/apus/signed.img"))
+        _ = try await client.startMachine(machine.name)
+        try await awaitBoot(of: machine, on: n1)
+        #expect(try await machine.run("dmesg | grep -c 'Secure boot enabled'", on: n1) == "1")
+        #expect(try await client.machine(machine.name).machine.definition.secureBootKeys == .of2023)
+        #expect(try await newKeys(of: machine) == "1")
+        // A USB controller (PCI class code 0c0330h).
+        #expect(try await machine.run("grep -l 0x0c0330 /sys/bus/pci/devices/*/class | wc -l", on: n1) == "1")
+        #expect(try await machine.run("cat /sys/class/tpm/tpm0/tpm_version_major", on: n1) == "2")
+        let measured = try await machine.run("cat /sys/class/tpm/tpm0/pcr-sha256/7", on: n1)
+        #expect(measured.count == 64 && measured.contains { $0 != "0" })
+        #expect(try await machine.run(Self.defineSpace, on: n1).hasPrefix("80020000001300000000"))
+
+        for node in [n2, n1, n2] {
+            let record = try await machine.record(of: machine.start(to: node), on: node == n1 ? n2 : n1)
+            #expect(record.outcome == .completed, "\(record.message)")
+            _ = try await machine.settle()
+            #expect(try await machine.run("cat /sys/class/tpm/tpm0/pcr-sha256/7", on: node) == measured)
+            #expect(try await machine.run(Self.readSpace, on: node).hasPrefix("80010000003e00000000"))
+        }
+
+        // After a drain the TPM must write to the new volume.
+        try await stage.lab.makeVolume(lun: 3, label: "csv2")
+        #expect(try await client.call(Endpoints.drainVolume, body: DrainVolumeRequest(volume: "csv1")).extents.isEmpty)
+        try await client.call(Endpoints.resumeVolume, body: VolumeRequest(volume: "csv1"))
+
+        // What it was told just before the end counts, too.
+        let second = Self.defineSpace.replacing("\\x50\\x00\\x01", with: "\\x50\\x00\\x02")
+        #expect(try await machine.run(second, on: n2).hasPrefix("80020000001300000000"))
+        try await stage.node(n2).powerOff()
+        let isElsewhere = try await eventually(within: 90) {
+            let status = await machine.seen(from: n1)
+            return status?.owner == n1 && status?.state == .running
+        }
+        if !isElsewhere { throw Unexpected("It does not run elsewhere. \(await machine.story())") }
+        try await awaitBoot(of: machine, on: n1)
+        #expect(try await machine.run(Self.readSpace, on: n1).hasPrefix("80010000003e00000000"))
+        let read = Self.readSpace.replacing("\\x50\\x00\\x01", with: "\\x50\\x00\\x02")
+        #expect(try await machine.run(read, on: n1).hasPrefix("80010000003e00000000"))
+        try await stage.node(n2).powerOn()
+        try await machine.delete()
+        #expect(try companions(of: machine).isEmpty)
+    }
+
+    @Test(
+        "A machine whose firmware trusts old keys alone trusts new ones from the next start after somebody agreed", .timeLimit(.minutes(6)))
+    func keys() async throws {
+        let stage = try MachinesTrait.get().stage
+        try await stage.lab.guest().makeImage(at: stage.node(n1).stateFolder + "/signed.img", options: ["--signed"])
+        let machine = GuestMachine(stage, number: 5)
+        var definition = VMDefinition(
+            name: machine.name, id: machine.id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .uefi,
+            disks: [VMDisk(name: "root", byteCount: 64 << 20)], interfaces: [])
+        let client = try machine.client(n1)
+        let made = try await client.createMachine(CreateMachineRequest(definition: definition, image: "/var/lib/apus/signed.img")).machine
+        // As machines are that an earlier version made.
+        let variables = try #require(made.firmwareVariables)
+        let lun = try #require(try await client.disks().first { $0.id == variables.disk }?.lun)
+        let volume = try FileHandle(forUpdating: URL(filePath: stage.lab.backingFile(lun: lun)))
+        try volume.seek(toOffset: variables.byteOffset)
+        try volume.write(contentsOf: Data(contentsOf: URL(filePath: "/usr/share/OVMF/OVMF_VARS_4M.ms.fd")))
+        try volume.close()
+        definition.guest = .windows
+        #expect(try await change(to: definition, client).machine.definition.hasOldKeys)
+        _ = try await client.startMachine(machine.name)
+        try await awaitBoot(of: machine, on: n1)
+        #expect(try await newKeys(of: machine) == "0")
+
+        definition.secureBootKeys = .of2023
+        let planned = try await change(to: definition, client)
+        #expect(planned.machine.definition.hasOldKeys && planned.planned?.hasOldKeys == false)
+        _ = try await client.stopMachine(machine.name, force: true)
+        try? FileManager.default.removeItem(atPath: machine.folder(on: n1) + "/serial.log")
+        let started = try await client.startMachine(machine.name)
+        #expect(started.planned == nil && !started.machine.definition.hasOldKeys)
+        try await awaitBoot(of: machine, on: n1)
+        #expect(try await newKeys(of: machine) == "1")
+        #expect(try await machine.run("dmesg | grep -c 'Secure boot enabled'", on: n1) == "1")
+        try await machine.delete()
+    }
+
+    /// How many of Microsoft's certificates of 2023 the guest's kernel has found in the firmware.
+    private func newKeys(of machine: GuestMachine) async throws -> String? {
+        var count: String?
+        // What is typed before the shell has begun is lost.
+        _ = try await eventually(within: 120) {
+            count = try? await machine.run("dmesg | grep -c 'Microsoft UEFI CA 2023'", on: n1, within: 10)
+            return count != nil
+        }
+        return count
+    }
+
+    private func change(to definition: VMDefinition, _ client: NodeClient) async throws -> VMStatus {
+        try await client.changeMachine(definition.name, ChangeMachineRequest(definition: definition, basis: nil))
+    }
+
+    private func awaitBoot(of machine: GuestMachine, on node: NodeName) async throws {
+        let boots = try await eventually(within: 180, every: 500) { try machine.bootCount(on: node) > 0 }
+        if !boots { throw Unexpected("It does not boot. \(await machine.story())") }
+    }
+
+    /// Processes that serve its TPM.
+    private func companions(of machine: GuestMachine) throws -> [String] {
+        try FileManager.default.contentsOfDirectory(atPath: "/proc").filter { process in
+            let words = FileManager.default.contents(atPath: "/proc/\(process)/cmdline").map { String(decoding: $0, as: UTF8.self) } ?? ""
+            return words.contains("/machines/\(machine.name)/tpm")
+        }
+    }
+}
