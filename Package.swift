@@ -356,18 +356,18 @@ let package = Package(
             ]),
 
         // Pure, or with parts that need no lab.
-        .target(name: "CheckoutFiles", path: "Tests/CheckoutFiles", swiftSettings: strict),
+        .target(name: "TestSupport", path: "Tests/TestSupport", swiftSettings: strict),
         tests("ClusterModelTests", ["ClusterModel"]),
         tests("ClusterRulesTests", ["ClusterModel", "ClusterRules", "SeededRandom"]),
-        tests("SimulationTests", ["CheckoutFiles", "ClusterModel", "ClusterRules", "ReservationRules", "SeededRandom", "Simulation"]),
-        tests("MachineRulesTests", ["CheckoutFiles", "ClusterModel", "MachineRules", "SeededRandom"]),
+        tests("SimulationTests", ["TestSupport", "ClusterModel", "ClusterRules", "ReservationRules", "SeededRandom", "Simulation"]),
+        tests("MachineRulesTests", ["TestSupport", "ClusterModel", "MachineRules", "SeededRandom"]),
         tests("MigrationRulesTests", ["ClusterModel", "MachineRules", "MigrationRules", "SeededRandom"]),
-        tests("ValidationTests", ["CheckoutFiles", "ClusterModel", "NodeHost", "NodeValidation", "SCSI", "SeededRandom", "Validation"]),
+        tests("ValidationTests", ["TestSupport", "ClusterModel", "NodeHost", "NodeValidation", "SCSI", "SeededRandom", "Validation"]),
         tests("ValidationReportTests", ["ClusterAPI", "ClusterModel", "Validation", "ValidationReport"]),
-        tests("VMDefinitionsTests", ["CheckoutFiles", "ClusterModel", "SeededRandom", "VMDefinitions"]),
+        tests("VMDefinitionsTests", ["TestSupport", "ClusterModel", "SeededRandom", "VMDefinitions"]),
         tests(
             "ApplyTests",
-            ["CheckoutFiles", "ApplyRules", "ClusterAPI", "ClusterModel", "ClusterRules", "Manifests", "SeededRandom", "VMDefinitions"],
+            ["TestSupport", "ApplyRules", "ClusterAPI", "ClusterModel", "ClusterRules", "Manifests", "SeededRandom", "VMDefinitions"],
             exclude: ["fields.yaml"]),
         tests("VMImportTests", ["Checksums", "ClusterModel", "SeededRandom", "VMDefinitions", "VMImport"]),
         tests("DurableFilesTests", ["DurableFiles"]),
@@ -390,7 +390,7 @@ let package = Package(
         tests("SourceDisksTests", ["DiskImages", "Executors", "Lab", "Processes", "SeededRandom", "SourceDisks", "SourceHosts"]),
         tests("RecoveryPointsTests", ["DiskImages", "RecoveryPoints", "SeededRandom"]),
         tests("ResticTests", ["ClusterModel", "DiskImages", "NBDClient", "Restic", subprocess]),
-        tests("QMPTests", ["CheckoutFiles", "QMP", "UnixSockets", nioCore, nioPosix, subprocess], exclude: ["Transcripts"]),
+        tests("QMPTests", ["TestSupport", "QMP", "UnixSockets", nioCore, nioPosix, subprocess], exclude: ["Transcripts"]),
         tests("NodeIdentityTests", ["NodeIdentity", subprocess]),
         tests("OpenIDConnectTests", ["ClusterModel", "OpenIDConnect", crypto, cryptoExtras]),
         tests("SiteLinkTests", ["ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "SiteLink", logging]),
@@ -405,7 +405,7 @@ let package = Package(
         tests(
             "NodeServiceTests",
             [
-                "CheckoutFiles", "ClusterAPI", "ClusterAdmin", "ClusterModel", "ClusterRules", "DataPath", "KernelDisks", "Membership",
+                "TestSupport", "ClusterAPI", "ClusterAdmin", "ClusterModel", "ClusterRules", "DataPath", "KernelDisks", "Membership",
                 "NodeContext",
                 "NodeHost",
                 "NodeIdentity", "NodeMonitoring", "NodeStorage", "NodeUsers", "RecoveryPoints", "SeededRandom", "VMBackup", "VMProcess",
@@ -420,7 +420,7 @@ let package = Package(
         tests(
             "NodeServerTests",
             [
-                "CheckoutFiles", "apus", "ClusterAPI", "ClusterModel", "NodeClient", "NodeIdentity", "NodeServer", "NodeService",
+                "TestSupport", "apus", "ClusterAPI", "ClusterModel", "NodeClient", "NodeIdentity", "NodeServer", "NodeService",
                 "NodeValidation",
                 "SeededRandom", "Validation", argumentParser, lifecycle, logging, subprocess,
             ]),
@@ -431,7 +431,7 @@ let package = Package(
         // With the real thing at the other end.
         // Makes the client's calls from within a test node's network namespace.
         program("Tests/CorosyncProbe", ["Corosync"]),
-        tests("CorosyncTests", ["ClusterModel", "Corosync", "CorosyncProbe", subprocess]),
+        tests("CorosyncTests", ["ClusterModel", "Corosync", "CorosyncProbe", "TestSupport", subprocess]),
         program("Tests/CephProbe", ["Ceph", "ClusterModel", "EmulatedDisks", "ReservationRules", "SCSI"]),
         tests("CephTests", ["CCeph", "Ceph", "ClusterModel", "ReservationRules"]),
         tests("KernelDisksTests", ["ClusterModel", "KernelDisks", "SCSI", "SharedDisks"]),
@@ -439,13 +439,14 @@ let package = Package(
         tests("SwitchoverFramesTests", ["SwitchoverFrames", subprocess]),
         tests(
             "SharedDisksTests",
-            ["CISCSI", "ClusterModel", "ClusterRules", "Executors", "ISCSI", "Membership", "SCSI", "SharedDisks", subprocess]),
+            ["CISCSI", "ClusterModel", "ClusterRules", "Executors", "ISCSI", "Membership", "SCSI", "SharedDisks", "apus-diskd", subprocess]),
         .target(
-            name: "LabTesting", dependencies: ["ClusterModel", "Lab", "QMP", logging], path: "Tests/LabTesting", swiftSettings: strict),
+            name: "LabTesting", dependencies: ["ClusterModel", "Lab", "QMP", "TestSupport", logging], path: "Tests/LabTesting",
+            swiftSettings: strict),
         .target(
             name: "BrowserTesting",
             dependencies: [
-                "CheckoutFiles", "ClusterAPI", nioCore, nioFoundation, nioHTTP1, subprocess,
+                "TestSupport", "ClusterAPI", nioCore, nioFoundation, nioHTTP1, subprocess,
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
             ],
             path: "Tests/BrowserTesting", exclude: ["page.js"], swiftSettings: strict),
@@ -455,12 +456,12 @@ let package = Package(
             ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient", "NodeValidation", "SCSI", "Validation", subprocess]),
         // The fixtures of the following targets. It is a test target, because release builds cannot import Testing.
         tests("ClusterTesting", ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient"]),
-        tests("QuorumLabTests", ["CheckoutFiles", "ClusterStore", "ClusterTesting", "Membership", subprocess]),
+        tests("QuorumLabTests", ["ClusterStore", "ClusterTesting", "Membership", subprocess]),
         tests("FailoverLabTests", ["ClusterTesting"]),
-        tests("VMLabTests", ["CheckoutFiles", "ClusterTesting"]),
+        tests("VMLabTests", ["ClusterTesting"]),
         tests("StorageLabTests", ["ClusterTesting"]),
         tests("BackupLabTests", ["ClusterTesting", crypto]),
-        tests("SiteLabTests", ["CheckoutFiles", "ClusterTesting"]),
+        tests("SiteLabTests", ["ClusterTesting"]),
         tests("StormLabTests", ["ClusterTesting", "SeededRandom"]),
         tests(
             "ConsoleTests",

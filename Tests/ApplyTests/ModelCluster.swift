@@ -1,10 +1,10 @@
 import ApplyRules
-import CheckoutFiles
 import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Foundation
 import Manifests
+import TestSupport
 import Testing
 import VMDefinitions
 

@@ -1,6 +1,6 @@
-import CheckoutFiles
 import ClusterAPI
 import Foundation
+import TestSupport
 
 /// A page in Chromium, used as a person uses it: things are found by what they are and what they are called.
 ///

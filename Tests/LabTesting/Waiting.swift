@@ -1,9 +1,17 @@
 import Foundation
 
-/// Something that a test waited for in vain.
+/// A state in which the test cannot continue.
 public struct Unexpected: Error, CustomStringConvertible {
     public var description: String
     public init(_ description: String) { self.description = description }
+}
+
+/// A wait that ran out of time. The test runner calls it inconclusive if the host stalled meanwhile, and runs the step once more.
+///
+/// Do not use it for lost data, a second writer or a crash. Those are failures on any host.
+public struct MissedDeadline: Error, CustomStringConvertible {
+    public var description: String
+    public init(_ message: String) { description = "Missed deadline: " + message }
 }
 
 /// Waits for something to become true. Prints how long it took if that was more than a second, for `Lab/slowest.sh`.

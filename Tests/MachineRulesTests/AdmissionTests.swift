@@ -1,6 +1,6 @@
-import CheckoutFiles
 import Foundation
 import MachineRules
+import TestSupport
 import Testing
 
 @Suite("Admission rule")

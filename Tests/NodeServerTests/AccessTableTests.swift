@@ -1,7 +1,7 @@
-import CheckoutFiles
 import ClusterAPI
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 /// The manual's table of who may do what is written from the endpoints.

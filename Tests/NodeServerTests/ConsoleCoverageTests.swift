@@ -1,5 +1,5 @@
-import CheckoutFiles
 import Foundation
+import TestSupport
 import Testing
 
 /// The console claims to do all that `apus` does but for what the manual's table names.

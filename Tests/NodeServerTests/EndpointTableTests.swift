@@ -1,10 +1,10 @@
-import CheckoutFiles
 import ClusterAPI
 import ClusterModel
 import Foundation
 import HTTPTypes
 import Hummingbird
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import NodeServer

@@ -1,10 +1,10 @@
-import CheckoutFiles
 import ClusterAPI
 import ClusterModel
 import Foundation
 import NodeService
 import NodeValidation
 import Synchronization
+import TestSupport
 import Validation
 
 /// Stands for the node service behind the API: answers with samples and remembers what it was asked.

@@ -1,8 +1,8 @@
-import CheckoutFiles
 import ClusterAPI
 import ClusterModel
 import Foundation
 import Logging
+import TestSupport
 import Testing
 
 @testable import VMBackup

@@ -1,6 +1,6 @@
-import CheckoutFiles
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 @testable import NodeHost

@@ -1,4 +1,3 @@
-import CheckoutFiles
 import ClusterAPI
 import ClusterModel
 import Foundation
@@ -6,6 +5,7 @@ import Lab
 import LabTesting
 import NodeClient
 import Subprocess
+import TestSupport
 import Testing
 
 @testable import ClusterTesting

@@ -1,10 +1,10 @@
-import CheckoutFiles
 import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting

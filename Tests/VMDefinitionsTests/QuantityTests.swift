@@ -1,7 +1,7 @@
-import CheckoutFiles
 import ClusterModel
 import Foundation
 import SeededRandom
+import TestSupport
 import Testing
 import VMDefinitions
 

@@ -1,6 +1,6 @@
-import CheckoutFiles
 import Foundation
 import Lab
+import TestSupport
 import Testing
 
 @testable import ClusterTesting

@@ -1,5 +1,5 @@
-import CheckoutFiles
 import Foundation
+import TestSupport
 import Testing
 import Validation
 

@@ -1,5 +1,5 @@
-import CheckoutFiles
 import Foundation
+import TestSupport
 import Testing
 
 /// The pages of the manual lead to each other, and messages of the programs lead to pages.

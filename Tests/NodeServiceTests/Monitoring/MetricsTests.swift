@@ -1,8 +1,8 @@
-import CheckoutFiles
 import ClusterAPI
 import ClusterModel
 import DataPath
 import Foundation
+import TestSupport
 import Testing
 
 @testable import NodeMonitoring

@@ -1,6 +1,6 @@
-import CheckoutFiles
 import Foundation
 import Synchronization
+import TestSupport
 
 /// A recorded conversation with a real QEMU. See `Transcripts/README.md` for the form.
 struct Transcript: Sendable {

@@ -1,6 +1,6 @@
-import CheckoutFiles
 import Foundation
 import Simulation
+import TestSupport
 import Testing
 
 @Suite("Scenarios")
