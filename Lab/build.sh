@@ -1,37 +1,140 @@
 #!/bin/bash
-# build.sh [--release] [OPTION...] - runs `swift build`. All make targets use it, so they reuse each other's work.
+# build.sh - runs `swift build`. All make targets use it, so they reuse each other's work.
 #
-# DEBUG_INFO=1 adds debug information and the index store for editors, and recompiles single files instead of modules.
-# Changing this setting rebuilds everything.
+#   Lab/build.sh                          all programs, in .build/debug
+#   Lab/build.sh --build-tests            all programs and tests
+#   Lab/build.sh TARGET...                only these targets of Package.swift, and what they need
+#   Lab/build.sh --clean                  deletes the build cache
+#   Lab/build.sh --release [OPTION...]    a release build in .build/release, with further options of `swift build`
+#
+# Debug builds of all checkouts share a cache in /var/cache/apus-build/debug, or in $APUS_BUILD_CACHE/debug (decision 0090).
+# DEBUG_INFO=1 builds in the checkout instead. It adds debug information and the index store, and recompiles files instead of modules.
 set -euo pipefail
+# Unprivileged users in the lab must be able to reach the programs.
+umask 022
 cd "$(dirname "$(realpath "$0")")/.."
+checkout=$PWD
 swift=${SWIFT:-swift}
 options=()
-optimization=''
-if [ "${1:-}" = --release ]; then
-  shift
-  # With Swift's libraries linked in, the programs start faster and run where Swift is not installed.
-  options+=(-c release --static-swift-stdlib)
-  optimization=-O2
-elif [ -z "${DEBUG_INFO:-}" ] && [ "$(nproc)" -le 4 ]; then
-  # One compiler process per module needs about a third less CPU time than several, but cannot use many cores.
-  for option in -wmo -num-threads "$(nproc)" -disable-batch-mode -no-emit-module-separately-wmo; do options+=(-Xswiftc "$option"); done
-fi
-[ -n "${DEBUG_INFO:-}" ] || options+=(--disable-index-store -debug-info-format none)
+die() { echo "Lab/build.sh: $*" >&2; exit 1; }
 
-# The two copies of BoringSSL have over 500 C++ files, which spend half of their compile time in the same standard headers.
-clang=$(dirname "$(realpath "$(command -v "$swift")")")/clang
-if [ -z "${CC:-}" ] && [ -x "$clang" ]; then
-  header=${SWIFTPM_BUILD_DIR:-$PWD/.build}/standard-library$optimization.h
-  compiler=("$clang" -std=c++17 -fblocks -fPIC ${optimization:+"$optimization"})
-  # Clang rejects the precompiled header after an update of the compiler or of a system header.
-  if ! "${compiler[@]}" -include-pch "$header.pch" -fsyntax-only -x c++ /dev/null 2>/dev/null; then
-    mkdir -p "${header%/*}"
+# has_changed FILE - stores standard input in FILE.new. Succeeds if it differs from FILE.
+has_changed() { cat >"$1.new" && ! cmp --silent "$1" "$1.new"; }
+
+# remove_stale_products BUILD CONFIGURATION - SwiftPM recompiles nothing after a change to a C header, so this deletes the project's modules.
+remove_stale_products() {
+  local stamp=$1/$2.headers list directory
+  mkdir -p "$1"
+  if {
+    find Sources \( -name '*.h' -o -name '*.modulemap' \) -print0 | LC_ALL=C sort -z | xargs -0 -r sha256sum
+    # The headers of Debian's packages. Other systems have no such list.
+    if command -v dpkg-query >/dev/null; then "$checkout/Lab/setup.sh" --versions compiler | grep -e -dev; fi
+  } | has_changed "$stamp"; then
+    [ ! -e "$stamp" ] || echo "C headers have changed. Compiling all modules of Apus again."
+    for list in "$1"/*-linux-*/"$2"/*.build/sources; do
+      directory=${list%/sources}
+      if [ -f "$list" ] && ! grep -qF "$1/checkouts/" "$list"; then
+        find "$directory" \( -name '*.o' -o -name '*.swiftdeps' -o -name '*.priors' \) -delete
+      fi
+    done
+    rm -rf "$1"/*-linux-*/"$2"/ModuleCache
+  fi
+  mv "$stamp.new" "$stamp"
+}
+
+# precompile_header BUILD [OPTIMIZATION] - the two copies of BoringSSL spend half of their compile time in the same standard headers.
+precompile_header() {
+  local clang header=$1/standard-library${2:-}.h compiler
+  clang=$(dirname "$(realpath "$(command -v "$swift")")")/clang
+  [ -z "${CC:-}" ] && [ -x "$clang" ] || return 0
+  compiler=("$clang" -std=c++17 -fblocks -fPIC "${@:2}")
+  [ -s "$header" ] ||
     printf '#include <%s>\n' algorithm array atomic iterator limits memory optional string_view tuple utility variant >"$header"
+  # Clang rejects the precompiled header after an update of the compiler or of a system header.
+  if "${compiler[@]}" -M -x c++ "$header" | grep -o '/[^ ]*' | xargs stat -L -c '%n %Y' "$clang" | has_changed "$header.times" ||
+    [ ! -e "$header.pch" ]; then
     "${compiler[@]}" -fpch-instantiate-templates -x c++-header "$header" -o "$header.pch"
   fi
+  mv "$header.times"{.new,}
   options+=(-Xcxx -include-pch -Xcxx "$header.pch")
-fi
+}
 
-# With -wmo, the compiler prints this remark for every module, and no option suppresses it.
-"$swift" build "${options[@]}" "$@" | sed --unbuffered '/remark: .*Incremental compilation has been disabled/d'
+# build_in_checkout CONFIGURATION OPTION... - builds without the cache.
+build_in_checkout() {
+  local build=${SWIFTPM_BUILD_DIR:-$checkout/.build}
+  remove_stale_products "$build" "$1"
+  if [ "$1" = release ]; then precompile_header "$build" -O2; else precompile_header "$build"; fi
+  "$swift" build -c "$1" "${options[@]}" "${@:2}"
+}
+
+# is_usable DIRECTORY - whether a cache there is writable and has 2 GiB of free space.
+is_usable() { mkdir -p "$1" && touch "$1/debug.lock" && [ "$(df --output=avail -m "$1" | tail -n 1)" -ge 2048 ]; }
+
+# Selects the cache and locks it on descriptor 9.
+open_cache() {
+  root=${APUS_BUILD_CACHE:-/var/cache/apus-build}
+  if ! is_usable "$root" 2>/dev/null; then
+    echo "The build cache $root is not writable or has less than 2 GiB of free space. Building in .build/cache."
+    root=$checkout/.build/cache
+    mkdir -p "$root"
+  fi
+  root=$(realpath "$root") cache=$root/debug
+  exec 9>"$root/debug.lock"
+  flock --nonblock 9 && return
+  echo "Waiting for another build that uses $cache."
+  flock --timeout 3600 9 || die "another build has used $cache for an hour; stop it, or set APUS_BUILD_CACHE to another directory"
+}
+
+# copy_sources [TARGET...] - makes the cache's sources equal to the checkout's. Only files with other content get a new modification time.
+copy_sources() {
+  local names
+  mkdir -p "$cache/source"
+  rsync --recursive --links --checksum --delete Sources Tests "$cache/source/"
+  names=$(printf '"%s", ' "$@")
+  if { cat Package.swift; [ $# = 0 ] || echo "package.keepOnly([$names])"; } | has_changed "$cache/source/Package.swift"; then
+    mv "$cache/source/Package.swift"{.new,}
+  fi
+}
+
+# publish KINDS - links the products of this build into a directory of the checkout's own, which builds of other checkouts do not change.
+publish() {
+  local programs other product
+  # The lab finds its scripts and the console's pages above the programs.
+  for other in "$root"/programs/*; do [ -e "$other/Lab" ] || rm -rf "$other"; done
+  programs=$root/programs/$(sha256sum <<<"$checkout" | cut -c 1-12)
+  mkdir -p "$programs/debug" "$checkout/.build"
+  ln -sfn -t "$programs" "$checkout/Lab" "$checkout/Web"
+  grep -A 3 -E "^  \"C\..*\.($1)\":" "$cache/build/debug.yaml" | grep -oP '^ *outputs: \["\K[^"]+' | while read -r product; do
+    [ "$product" -ef "$programs/debug/${product##*/}" ] || ln -f "$product" "$programs/debug/"
+  done
+  ln -sfn "$programs/debug" "$checkout/.build/debug"
+}
+
+build_in_cache() {
+  local kinds=exe option
+  open_cache
+  if { grep -F '.package(' Package.swift || :; "$swift" --version 2>&1; } | has_changed "$root/debug.key"; then rm -rf "$cache"; fi
+  mv "$root/debug.key"{.new,}
+  [ $# = 0 ] || kinds='exe|test'
+  if [ "${1:-}" = --build-tests ]; then copy_sources; else copy_sources "$@"; fi
+  cd "$cache/source"
+  remove_stale_products "$cache/build" debug
+  if [ "$(nproc)" -le 4 ]; then
+    # One compiler process per module needs about a third less CPU time than several, but cannot use many cores.
+    for option in -wmo -num-threads "$(nproc)" -disable-batch-mode -no-emit-module-separately-wmo; do options+=(-Xswiftc "$option"); done
+  fi
+  options+=(-Xswiftc -use-ld=lld --disable-index-store -debug-info-format none)
+  precompile_header "$cache/build"
+  [ $# = 0 ] || options+=(--build-tests)
+  "$swift" build --scratch-path "$cache/build" "${options[@]}" 2>&1 9>&- |
+    "$checkout/Lab/build-progress.py" "$cache" "$checkout" ${1:+--build-tests} ||
+    die "the build failed. If the errors are not in your code, the cache may be damaged: run \`make clean\`."
+  publish "$kinds"
+}
+
+case ${1:-} in
+  # With Swift's libraries linked in, the programs start faster and run where Swift is not installed.
+  --release) build_in_checkout release --static-swift-stdlib --disable-index-store -debug-info-format none "${@:2}" ;;
+  --clean) open_cache && rm -rf "$cache" ;;
+  *) if [ -n "${DEBUG_INFO:-}" ]; then build_in_checkout debug ${1:+--build-tests}; else build_in_cache "$@"; fi ;;
+esac

@@ -1,14 +1,21 @@
 #!/bin/bash
-# setup.sh [bench|browser|files|s3|package|node|ceph-node] - installs the Debian packages that building, testing and the lab need, and the system user that QEMU runs as.
-# With `bench` also what the benchmarks compare with, with `browser` what the tests of the console need, with `files` what reads files in backups. With `package` only what builds the
-# programs and Debian packages of them, with `node` only what a node of the lab runs. Quick when there is nothing to do; safe to run again.
-# `ceph-node` is `node` with Ceph.
-# `s3` adds the servers of the S3 test: Tinyproxy, and MinIO from conda-forge, which needs micromamba.
-# Needs root, and a network when a package is missing.
+# setup.sh [--versions] [SET] - installs Debian packages, and creates the system user that QEMU runs as. Safe to run again.
+#
+#   (none)      everything for building, the lab and the tests
+#   browser     also the tools of the web console's tests
+#   bench       also the peers of the benchmarks
+#   files       also the tools that read files in backups
+#   s3          also the servers of the S3 test: Tinyproxy, and MinIO from conda-forge, which needs micromamba
+#   compiler    only what compiles the programs
+#   package     only what builds the programs and their Debian packages
+#   demo        only what `make demo` runs; ceph-demo adds Ceph
+#   node        only what a node of the lab runs; ceph-node adds Ceph
+#
+# --versions prints the installed versions of the set instead. Installing needs root and a network.
 set -euo pipefail
 
 building=(
-  gcc g++ libc6-dev libiscsi-dev libnbd-dev libsqlite3-dev libpam0g-dev libssl-dev zlib1g-dev
+  python3 rsync gcc g++ libc6-dev linux-libc-dev libiscsi-dev libnbd-dev libsqlite3-dev libpam0g-dev libssl-dev zlib1g-dev
   libcfg-dev libcmap-dev libcorosync-common-dev libcpg-dev libvotequorum-dev      # the client libraries of Corosync
   librados-dev librbd-dev                        # only for the headers: the programs load Ceph's libraries on demand
 )
@@ -35,13 +42,24 @@ packages=(
   ansible-core                                   # the tests of the Ansible collection
   shellcheck flake8 mypy                         # make lint
 )
+lists_versions=0
+[ "${1:-}" != --versions ] || { lists_versions=1; shift; }
 case ${1:-} in
   '') ;;
+  compiler) packages=("${building[@]}") ;;
+  demo | ceph-demo)
+    packages=(
+      corosync qemu-system-x86 qemu-utils tgt iproute2 procps util-linux passwd socat nftables
+      busybox-static cpio lz4 xz-utils zstd syslinux syslinux-common syslinux-efi mtools dosfstools
+      node-qrcode-generator node-react node-react-dom novnc node-xterm fonts-clear-sans
+    )
+    [ "$1" = demo ] || packages+=("${ceph[@]}")
+    ;;
   bench) packages+=(etcd-server etcd-client) ;;
   browser) packages+=(chromium chromium-driver python3-pip nodejs node-typescript oathtool) ;;
   files) packages+=(guestfish libguestfs-xfs linux-image-amd64) ;;
   s3) packages+=(tinyproxy-bin) ;;
-  package) packages=("${building[@]}" build-essential debhelper lintian python3 apt-utils gnupg) ;;
+  package) packages=("${building[@]}" build-essential debhelper lintian apt-utils gnupg) ;;
   node | ceph-node)
     packages=(
       corosync gdisk iproute2 iputils-ping kmod libiscsi7 libnbd0 libsqlite3-0 lsscsi nftables ovmf perl procps qemu-system-x86 qemu-utils
@@ -49,11 +67,15 @@ case ${1:-} in
     )
     [ "$1" = node ] || packages+=("${ceph[@]}")
     ;;
-  *) echo "make setup: \"$1\" is not known; the words are bench, browser, files, s3, package, node and ceph-node" >&2; exit 64 ;;
+  *) echo "make setup: \"$1\" is not a package set" >&2; sed -n 4,12p "$0" >&2; exit 64 ;;
 esac
 # These are for systems in which nothing runs.
-case ${1:-} in package | node | ceph-node) runs=0 ;; *) runs=1 ;; esac
+case ${1:-} in compiler | package | node | ceph-node) runs=0 ;; *) runs=1 ;; esac
 die() { echo "make setup: $*" >&2; exit 1; }
+
+# dpkg-query fails if it does not know one of the packages, but still lists the others.
+installed=$({ dpkg-query -W -f '${db:Status-Status} ${Package} ${Version}\n' "${packages[@]}" 2>/dev/null || :; } | sed -n 's/^installed //p')
+[ $lists_versions = 0 ] || { echo "$installed"; exit 0; }
 
 minio=/var/cache/apus-lab/minio
 if [ "${1:-}" = s3 ] && [ ! -x $minio/bin/minio ]; then
@@ -64,7 +86,7 @@ fi
 
 missing=()
 for p in "${packages[@]}"; do
-  [ "$(dpkg-query -W -f '${db:Status-Status}' "$p" 2>/dev/null)" = installed ] || missing+=("$p")
+  [[ $'\n'$installed == *$'\n'"$p "* ]] || missing+=("$p")
 done
 # Post-copy: an unprivileged QEMU may use userfaultfd(2) only when this is set. Lost at a reboot; `make setup` sets it again.
 faults=/proc/sys/vm/unprivileged_userfaultfd
