@@ -5,24 +5,26 @@ SOURCES = Package.swift Sources Tests
 PREFIX ?= lab
 STORAGE ?= $(or $(APUS_STORAGE),iscsi)
 RELEASE_BUILD = SWIFT=$(SWIFT) Lab/build.sh --release
-DEBUG_BUILD = SWIFT=$(SWIFT) Lab/build.sh $(BUILD_OPTIONS)
-# Where SwiftPM builds. .ci/run links .build to its cache, and SwiftPM reuses a build only under the same path.
-ifneq ($(filter /%,$(shell readlink .build)),)
-export SWIFTPM_BUILD_DIR ?= $(shell readlink .build)
-endif
+DEBUG_BUILD = SWIFT=$(SWIFT) Lab/build.sh
+TEST = SWIFT=$(SWIFT) Lab/test.sh
+# Debug programs are always in .build/debug. SWIFTPM_BUILD_DIR moves the release build.
 BUILD = $(or $(SWIFTPM_BUILD_DIR),.build)
 
-.PHONY: help setup build build-tests check format lint test test-all test-backups test-hosts storm operation-storm site-storm site-soak simulate demo lab lab-down bench bench-publish package repository docs
+.PHONY: help setup build build-tests clean check format lint test test-changed test-all test-backups test-hosts qualify qualify-report storm operation-storm site-storm site-soak simulate demo lab lab-down bench bench-publish package repository docs
 
 help:
 	@echo "make setup    install missing Debian packages and create the system user (root)"
 	@echo "make build    build all programs in debug mode; DEBUG_INFO=1 adds debug information"
 	@echo "make lint     check Swift formatting, the types of the web console and the shell scripts"
 	@echo "make format   format the Swift sources"
-	@echo "make test     lint, build and run the standard tests, as CI does (root); ONLY=Migration selects tests, SLOWEST=30 lists the slowest"
-	@echo "make test-all run make test, plus the tests in Tests/extended.txt and every case of the fault matrices"
+	@echo "make clean    delete the build cache, which all checkouts share"
+	@echo "make test     build, lint and run the standard tests, as CI does (root); ONLY=Migration selects tests, SLOWEST=30 lists the slowest, RECORD=1 updates Tests/costs.txt"
+	@echo "make test-changed run only the steps of make test whose inputs have changed since they passed on this host"
+	@echo "make test-all run all tests with all their cases, or continue an interrupted run; AGAIN=1 also repeats the steps that have passed"
 	@echo "make test-backups run the backup tests with the restic of Debian 13 and an S3 server; ONLY=Restic selects tests"
-	@echo "make test-hosts test the packages of make package on emulated Debian hosts"
+	@echo "make test-hosts test the packages of make package on emulated Debian hosts, or continue an interrupted run; AGAIN=1 as above"
+	@echo "make qualify  continue the release checks of COMMIT=HEAD for MINUTES=60; ONLY=name repeats steps, RELEASES=directory adds the checks of earlier releases"
+	@echo "make qualify-report list each release check as proven, stale, failed, flaky, inconclusive or not run"
 	@echo "make storm    inject node, link and array faults while guests write to disk; MINUTES=20 sets the duration, SEED=1 the fault sequence, STORAGE=ceph the storage"
 	@echo "make operation-storm run random commands concurrently, with faults, and verify all disks and copies; MINUTES=100, SEED=1, STORAGE=iscsi, ceph or mixed"
 	@echo "make site-storm cut the link and kill nodes at two sites, and verify the recovery points; MINUTES=100, SEED=1"
@@ -45,80 +47,85 @@ build: setup
 build-tests: setup
 	$(DEBUG_BUILD) --build-tests
 
+clean:
+	$(DEBUG_BUILD) --clean
+
 check: test
 
 format:
 	$(SWIFT) format --in-place --parallel --recursive $(SOURCES)
 
 docs: build
-	Packaging/command-reference $(BUILD)/debug/apus >Docs/commands.md
+	Packaging/command-reference .build/debug/apus >Docs/commands.md
 
 lint:
 	@Lab/setup.sh browser
 	SWIFT=$(SWIFT) Lab/lint.sh
 
-test: $(if $(ONLY),,lint) build-tests
+test:
 	@Lab/setup.sh browser
-	node --test Web/tests/
-	python3 -m unittest discover --buffer --start-directory Bench
-	@Packaging/command-reference $(BUILD)/debug/apus | diff Docs/commands.md - || { echo "Docs/commands.md is out of date. Run: make docs"; exit 1; }
-	SWIFT=$(SWIFT) SLOWEST=$(SLOWEST) Lab/test.sh $(ONLY)
+	@$(TEST) $(if $(RECORD),--record) $(ONLY)
 
+test-changed:
+	@Lab/setup.sh browser
+	@$(TEST) --changed $(ONLY)
+
+SETUP_ALL = Lab/setup.sh browser && Lab/setup.sh files && Lab/setup.sh s3
 test-all:
-	@Lab/setup.sh files
-	@Lab/setup.sh s3
-	@ALL=1 $(MAKE) test
+	@$(SETUP_ALL)
+	@$(TEST) --set extended $(if $(AGAIN),,--changed) $(ONLY)
 
 BACKUP_TESTS = Restic $(addprefix BackupLabTests.,BackupMonthTests BackupTaskTests DisasterRecoveryTests \
   ChangeTests/plans ChangeTests/runsAtOnce ChangeTests/runGoesOn ChangeTests/discardDuringBackup)
-test-backups: build-tests
+test-backups:
 	@Lab/setup.sh files
 	@Lab/setup.sh s3
 	SWIFT=$(SWIFT) ALL=1 Lab/with-restic.sh trixie Lab/test.sh $(or $(ONLY),$(BACKUP_TESTS))
 
 test-hosts: setup
-	Lab/repository.sh
-	Lab/hosts/single.sh
-	Lab/hosts/test.sh
-	Lab/hosts/networks.sh
-	Lab/hosts/uplinks.sh
-	Lab/hosts/isolation.sh
-	Lab/hosts/initiator.sh
-	Lab/hosts/paths.sh
-	Lab/hosts/volumes.sh
-	Lab/hosts/kvm.sh
-	Lab/hosts/sites.sh
+	@$(TEST) --set hosts $(if $(AGAIN),,--changed) $(ONLY)
 
-storm: build-tests
-	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),20) APUS_STORAGE=$(STORAGE) \
-	  $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter FailureStormTests
+qualify:
+	@$(SETUP_ALL)
+	@$(if $(RELEASES),APUS_RELEASES=$(abspath $(RELEASES))) $(TEST) --qualify $(or $(COMMIT),HEAD) --minutes $(or $(MINUTES),60) $(ONLY)
 
-operation-storm: build-tests
-	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),100) APUS_STORAGE=$(STORAGE) APUS_ONLY=$(ONLY) APUS_SKIP=$(SKIP) \
-	  $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter StormLabTests.OperationStormTests
+qualify-report:
+	@Lab/setup.sh browser
+	@$(TEST) --report
 
-site-storm: build-tests
-	APUS_SEED=$(or $(SEED),1) APUS_MINUTES=$(or $(MINUTES),100) $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter StormLabTests.SiteStormTests
+STORM_TEST = $(DEBUG_BUILD) StormLabTests && APUS_SEED=$(or $(SEED),1) APUS_STORAGE=$(STORAGE)
+storm: setup
+	$(STORM_TEST) APUS_MINUTES=$(or $(MINUTES),20) Lab/storm.sh FailureStormTests
 
-site-soak: build-tests
-	APUS_CYCLES=$(or $(CYCLES),3000) $(BUILD)/debug/apusPackageTests.xctest --testing-library swift-testing --filter StormLabTests.SiteSoakTests
+operation-storm: setup
+	$(STORM_TEST) APUS_MINUTES=$(or $(MINUTES),100) APUS_ONLY=$(ONLY) APUS_SKIP=$(SKIP) Lab/storm.sh OperationStormTests
+
+site-storm: setup
+	$(STORM_TEST) APUS_MINUTES=$(or $(MINUTES),100) Lab/storm.sh SiteStormTests
+
+site-soak: setup
+	$(STORM_TEST) APUS_CYCLES=$(or $(CYCLES),3000) Lab/storm.sh SiteSoakTests
 
 simulate:
 	$(RELEASE_BUILD) --product apus-simulate
 	$(BUILD)/release/apus-simulate --storm $(or $(STORM),all) --seed $(or $(SEED),0) --seeds $(or $(SEEDS),$(if $(SEED),1,200)) --steps $(or $(STEPS),5000)
 
-demo: setup
-ifndef BIN
-	@[ -x $(BUILD)/debug/apusd ] || echo "The first build takes about 15 minutes on two slow cores, or a few minutes on a fast host. Later builds take seconds."
-	@$(DEBUG_BUILD) --target PackagedPrograms
+# The compiler's packages come first. The others are installed during the build.
+DEMO_SETUP = Lab/setup.sh $(if $(filter ceph,$(STORAGE)),ceph-demo,demo)
+demo:
+ifdef BIN
+	@$(DEMO_SETUP)
+else
+	@Lab/setup.sh compiler
+	@{ $(DEMO_SETUP) && Lab/guest/build.sh; } >/dev/null & $(DEBUG_BUILD) PackagedPrograms; built=$$?; wait $$! && exit $$built
 endif
-	KEEP=$(KEEP) STORAGE=$(STORAGE) BIN=$(or $(BIN),$(BUILD)/debug) Lab/demo.sh
+	KEEP=$(KEEP) STORAGE=$(STORAGE) BIN=$(or $(BIN),.build/debug) Lab/demo.sh
 
 lab: build
-	$(BUILD)/debug/apus lab up --prefix $(PREFIX) --storage $(STORAGE) $(if $(NODES),--nodes $(NODES))
+	.build/debug/apus lab up --prefix $(PREFIX) --storage $(STORAGE) $(if $(NODES),--nodes $(NODES))
 
 lab-down:
-	$(BUILD)/debug/apus lab down --prefix $(PREFIX)
+	.build/debug/apus lab down --prefix $(PREFIX)
 
 bench:
 	@Lab/setup.sh bench

@@ -1,5 +1,5 @@
 #!/bin/bash
-# lint.sh - static checks of the Swift sources, the web console, the Ansible collection and the shell scripts. Runs all checks; exits 1 if any fails.
+# lint.sh [swift|web|python|shell|docs]... - runs these static checks, or all of them. Exits 1 if any fails.
 set -uo pipefail
 cd "$(dirname "$(realpath "$0")")/.." || exit 1
 
@@ -27,17 +27,42 @@ import_agent() {
     Sources/Clients/SourceDisks/Agent/AgentScript+{Support,NBD,Hypervisors,Tracking,Copy,Commands}.swift
 }
 
+check_swift() {
+  "${SWIFT:-swift}" format lint --strict --parallel --recursive Package.swift Sources Tests || status=1
+  Lab/check-tuples.sh || status=1
+  Lab/check-extensions.sh || status=1
+}
+
+check_web() { tsc -p Web || status=1; }
+
+check_python() {
+  import_agent | flake8 --max-line-length 140 --extend-ignore E302,E305,E401 --show-source --stdin-display-name AgentScript - || status=1
+  (cd Ansible && flake8 . && mypy --no-error-summary .) || status=1
+  flake8 --config Bench/setup.cfg Bench Lab/build-progress.py Tests/Runner || status=1
+  mypy --no-error-summary --config-file Bench/setup.cfg Bench Lab/build-progress.py Tests/Runner || status=1
+}
+
+check_shell() {
+  local scripts
+  scripts=$(shell_scripts) || status=1
+  grep -vxFf <(printf '%s\n' "${exempt[@]}") <<<"$scripts" | xargs -d '\n' shellcheck --external-sources --source-path=SCRIPTDIR || status=1
+}
+
+check_docs() {
+  Bench/publish.py --check || status=1
+  Lab/test.sh --check-manual || status=1
+}
+
 status=0
-"${SWIFT:-swift}" format lint --strict --parallel --recursive Package.swift Sources Tests || status=1
-Lab/check-tuples.sh || status=1
-Lab/check-extensions.sh || status=1
-tsc -p Web || status=1
-import_agent | flake8 --max-line-length 140 --extend-ignore E302,E305,E401 --show-source --stdin-display-name AgentScript - || status=1
-(cd Ansible && flake8 .) || status=1
-(cd Ansible && mypy --no-error-summary .) || status=1
-(cd Bench && flake8 .) || status=1
-(cd Bench && mypy --no-error-summary .) || status=1
-Bench/publish.py --check || status=1
-scripts=$(shell_scripts) || status=1
-grep -vxFf <(printf '%s\n' "${exempt[@]}") <<<"$scripts" | xargs -d '\n' shellcheck --external-sources --source-path=SCRIPTDIR || status=1
+[ $# != 0 ] || set -- swift web python shell docs
+for name; do
+  case $name in
+    swift) check_swift ;;
+    web) check_web ;;
+    python) check_python ;;
+    shell) check_shell ;;
+    docs) check_docs ;;
+    *) sed -n 2p "$0" >&2; exit 64 ;;
+  esac
+done
 exit $status

@@ -1,0 +1,110 @@
+"""Runs steps in parallel, as far as their recorded CPU use fits the host."""
+
+import os
+import queue
+import threading
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+import host
+from execution import Result, execute
+from steps import LIMIT, Step
+
+# The share of the CPUs that the running steps may be expected to use. The rest absorbs their bursts.
+LOAD_LIMIT = 0.85
+# No step starts while processes wait for a CPU for more than this share of the time, whoever causes that load.
+PRESSURE_LIMIT = 0.5
+
+
+@dataclass(frozen=True)
+class Cost:
+    """The recorded duration and CPU time of a step, in seconds."""
+
+    seconds: float
+    cpu: float
+
+    @property
+    def load(self) -> float:
+        return self.cpu / max(self.seconds, 1)
+
+
+def cost_of(step: Step, last: Result | None) -> Cost:
+    """Estimates a cost from the last result. The duration of a failed attempt says nothing about a complete one."""
+    if last and last.verdict == "passed" and not step.resumable:
+        return Cost(last.seconds, last.cpu)
+    return Cost(step.minutes * 60, step.minutes * 60) if step.minutes else Cost(300, 150)
+
+
+def next_step(waiting: list[Step], running: list[Step], costs: dict[str, Cost], cpus: float, seconds_left: float) -> Step | None:
+    """Returns the first step that can start now. An idle host takes any step that can finish in time."""
+    load = sum(costs[step.name].load for step in running)
+    unfinished = {step.name for step in waiting + running}
+    for step in waiting:
+        cost = costs[step.name]
+        if unfinished.intersection(step.needs) or (60 if step.resumable else cost.seconds) > seconds_left:
+            continue
+        if not running or not any(each.exclusive for each in [step, *running]) and load + cost.load <= cpus * LOAD_LIMIT:
+            return step
+    return None
+
+
+def run_steps(
+    steps: list[Step], costs: dict[str, Cost], keys: dict[str, str], root: Path, logs: Path, record: Callable[[Step, Result], None],
+    deadline: float = float("inf"),
+) -> None:
+    """Runs the steps in this order of priority, and records each attempt. A step that the monotonic `deadline` interrupts has none."""
+    waiting, detector, repeated, total = list(steps), host.StallDetector(), set(), len(steps)
+    running: list[Step] = []
+    finished: queue.Queue[tuple[Step, Path, int, Result | Exception]] = queue.Queue()
+    cpus = float(os.environ.get("JOBS") or len(os.sched_getaffinity(0)))
+
+    def work(step: Step) -> None:
+        log = logs / f"{step.name.replace('/', '_')}{'.again' if step.name in repeated else ''}.log"
+        limit = max(1, int(min(LIMIT * 60, deadline - time.monotonic())))
+        try:
+            finished.put((step, log, limit, execute(step, root, log, limit, detector, keys.get(step.name, ""))))
+        except Exception as error:
+            finished.put((step, log, limit, error))
+
+    sampled, pressure, is_calm, printed = time.monotonic(), host.pressure_seconds(), True, time.monotonic()
+    while True:
+        now = time.monotonic()
+        if now - sampled >= 1:
+            is_calm = (host.pressure_seconds() - pressure) / (now - sampled) < PRESSURE_LIMIT
+            sampled, pressure = now, host.pressure_seconds()
+        if (is_calm or not running) and (step := next_step(waiting, running, costs, cpus, deadline - now)):
+            waiting.remove(step)
+            running.append(step)
+            threading.Thread(target=work, args=[step], daemon=True).start()
+        if not running:
+            return
+        if now - printed > 120:
+            print(f"Running: {', '.join(step.name for step in running)}", flush=True)
+            printed = now
+        try:
+            step, log, limit, result = finished.get(timeout=1)
+        except queue.Empty:
+            continue
+        if isinstance(result, Exception):
+            raise result
+        running.remove(step)
+        if result.verdict == "unfinished" and not step.resumable and limit == LIMIT * 60:
+            result.verdict, result.failed = "failed", 1
+        if result.verdict == "unfinished" and step.resumable or result.verdict == "inconclusive" and step.name not in repeated:
+            repeated.add(step.name)
+            waiting.insert(0, step)
+        elif result.verdict != "passed":
+            waiting = [each for each in waiting if step.name not in each.needs]
+        print(f"[{total - len(waiting) - len(running):3}/{total}] {result.verdict:8} {step.name}: {describe(result)}", flush=True)
+        printed = time.monotonic()
+        if result.verdict != "unfinished":
+            for message in result.messages[:60] + ([f"Log: {log}"] if result.failed else []):
+                print(f"  {message}", flush=True)
+            record(step, result)
+
+
+def describe(result: Result) -> str:
+    stalls = f", {result.stalls} stalls of the host" if result.stalls else ""
+    return f"{result.seconds:.0f} s, {result.cpu:.0f} s of CPU time{stalls}"

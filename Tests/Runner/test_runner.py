@@ -1,0 +1,211 @@
+"""Tests of the verdicts, the schedule, the keys and the ledger. The tests of `execute` run real processes."""
+
+import contextlib
+import os
+import random
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+from pathlib import Path
+from typing import Any
+from unittest import mock
+
+import budget
+import ledger
+import scheduler
+import steps
+from execution import Result, execute, judge
+from host import StallDetector
+from keys import Keys
+from scheduler import Cost, next_step
+from steps import Step, Target
+
+TEST = "ATests.Suite/one()"
+DEADLINE = "Caught error: Missed deadline: the VM did not start"
+
+
+def event(kind: str, second: float, text: str = "", test: str = TEST + "/A.swift:1:2") -> dict[str, Any]:
+    return {"kind": kind, "testID": test, "instant": {"since1970": second}, "messages": [{"text": text}], "issue": {"isKnown": False}}
+
+
+def run_with(*issues: str) -> list[dict[str, Any]]:
+    """The events of a test that starts at second 100, and has these issues at second 130."""
+    recorded = [event("issueRecorded", 130, text) for text in issues]
+    return [event("testStarted", 100), *recorded, event("testEnded", 131), event("runEnded", 132)]
+
+
+def shell(name: str, script: str = ":", **fields: Any) -> Step:
+    return Step(name, ["sh", "-c", script], [], [], **fields)
+
+
+class VerdictTests(unittest.TestCase):
+    def test_only_a_missed_deadline_during_a_stall_is_inconclusive(self) -> None:
+        lost, during = "Expectation failed: journal.good", [(110.0, 112.0)]
+        cases: list[tuple[list[str], int, list[tuple[float, float]], str]] = [
+            ([], 0, during, "passed"),
+            ([DEADLINE], 1, during, "inconclusive"),
+            (["Expectation failed: try await eventually(within: 3) { isUp }"], 1, during, "inconclusive"),
+            (["Expectation failed: try await !eventually(within: 3) { runsTwice }"], 1, during, "failed"),
+            ([DEADLINE], 1, [], "failed"),
+            ([DEADLINE], 1, [(90.0, 99.0), (130.5, 133.0)], "failed"),
+            ([lost], 1, during, "failed"),
+            ([DEADLINE, lost], 1, during, "failed"),
+            ([DEADLINE], 139, during, "failed"),
+            ([], 139, [], "failed"),
+            ([lost], 0, [], "failed"),
+        ]
+        for issues, code, stalls, verdict in cases:
+            with self.subTest(issues=issues, code=code, stalls=stalls):
+                self.assertEqual(judge([TEST], code, run_with(*issues), stalls).verdict, verdict)
+
+    def test_a_test_that_did_not_run_is_no_pass(self) -> None:
+        self.assertEqual(judge([TEST, "ATests.Suite/two()"], 0, run_with(), []).verdict, "failed")
+        self.assertEqual(judge([TEST], 0, run_with()[:-1], []).verdict, "failed")
+        self.assertEqual(judge([TEST], 0, [event("testSkipped", 1, test="ATests.Suite"), event("runEnded", 2)], []).verdict, "skipped")
+
+
+class ScheduleTests(unittest.TestCase):
+    def test_random_schedules_keep_the_limits_and_finish(self) -> None:
+        for seed in range(200):
+            dice = random.Random(seed)
+            waiting = [shell(str(n), exclusive=dice.random() < 0.1, needs=[str(dice.randrange(n))] if n > 14 else []) for n in range(20)]
+            costs = {step.name: Cost(10, dice.uniform(0, 20)) for step in waiting}
+            running: list[Step] = []
+            done: set[str] = set()
+            while waiting or running:
+                if step := next_step(waiting, running, costs, 2, 1000):
+                    waiting.remove(step)
+                    running.append(step)
+                    self.assertLessEqual(set(step.needs), done, seed)
+                    fits = sum(costs[each.name].load for each in running) <= 2 * scheduler.LOAD_LIMIT
+                    self.assertTrue(len(running) == 1 or fits and not any(each.exclusive for each in running), seed)
+                else:
+                    done.add(running.pop(dice.randrange(len(running))).name)
+
+    def test_no_step_starts_that_cannot_finish(self) -> None:
+        long, short = shell("long"), shell("short")
+        self.assertIs(next_step([long, short], [], {"long": Cost(600, 1), "short": Cost(10, 1)}, 2, 100), short)
+
+    def attempts(self, *verdicts: str) -> list[str]:
+        """Runs a step that gets these verdicts, and a step that needs it."""
+        seen: list[str] = []
+        with mock.patch("scheduler.execute", side_effect=[Result(verdict) for verdict in verdicts]), mock.patch("host.StallDetector"):
+            scheduler.run_steps(
+                [shell("a"), shell("b", needs=["a"])], {"a": Cost(1, 1), "b": Cost(1, 1)}, {}, Path(), Path(),
+                lambda step, result: seen.append(f"{step.name} {result.verdict}"))
+        return seen
+
+    def test_only_an_inconclusive_step_runs_again_and_only_once(self) -> None:
+        self.assertEqual(self.attempts("failed"), ["a failed"])
+        self.assertEqual(self.attempts("unfinished"), ["a failed"])
+        self.assertEqual(self.attempts("inconclusive", "inconclusive"), ["a inconclusive", "a inconclusive"])
+        self.assertEqual(self.attempts("inconclusive", "passed", "passed"), ["a inconclusive", "a passed", "b passed"])
+
+    def test_the_budget_needs_current_records(self) -> None:
+        lab = shell("lab", tests=[TEST], has_lab=True)
+        self.assertEqual(budget.violations([lab], {"lab": (1, Cost(1, budget.BUDGET))}), [])
+        for costs in [{"other": (1, Cost(1, 1))}, {"lab": (2, Cost(1, 1))}, {"lab": (1, Cost(1, budget.BUDGET + 1))}]:
+            self.assertEqual(len(budget.violations([lab], costs)), 1, costs)
+
+
+class DirectoryTests(unittest.TestCase):
+    def setUp(self) -> None:
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, path: str, text: str) -> None:
+        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / path).write_text(text)
+
+    def execute(self, step: Step, limit: int = 60) -> Result:
+        return execute(step, self.root, self.root / "log", limit, mock.Mock(StallDetector, stalls=[]))
+
+    def assert_daemon_is_gone(self) -> None:
+        self.assertFalse(Path("/proc", (self.root / "pid").read_text().strip()).exists())
+
+    DAEMON = "setsid --fork sh -c 'echo $$ >pid.new; mv pid.new pid; exec sleep 600'; until [ -e pid ]; do sleep 0.01; done"
+
+    def test_a_step_leaves_no_process(self) -> None:
+        self.assertEqual(self.execute(shell("a", self.DAEMON + "; exit 3", cleanup="echo >>cleaned")).verdict, "failed")
+        self.assert_daemon_is_gone()
+        self.assertEqual((self.root / "cleaned").read_text(), "\n\n")
+
+    def test_a_step_ends_at_its_limit(self) -> None:
+        self.assertEqual(self.execute(shell("a", "sleep 600"), limit=1).verdict, "unfinished")
+
+    def test_cpu_time_includes_daemons(self) -> None:
+        spin = "import time\nwhile time.process_time() < 0.5: pass\nopen('done', 'w')\ntime.sleep(600)"
+        result = self.execute(shell("a", f'setsid --fork {sys.executable} -c "{spin}"; until [ -e done ]; do sleep 0.1; done'))
+        self.assertGreaterEqual(result.cpu, 0.5)
+
+    def test_a_killed_runner_leaves_no_process(self) -> None:
+        supervisor = [sys.executable, str(Path(__file__).with_name("supervise.py")), "60", "sh", "-c", self.DAEMON + "; echo; sleep 600"]
+        with subprocess.Popen(["sh", "-c", '"$@" & wait', "sh", *supervisor], cwd=self.root, stdout=subprocess.PIPE) as runner:
+            assert runner.stdout
+            runner.stdout.readline()
+            runner.kill()
+            # All processes have this pipe open.
+            runner.communicate(timeout=50)
+        self.assert_daemon_is_gone()
+
+    def test_a_stall_is_recorded(self) -> None:
+        script = "import host, time\nd = host.StallDetector()\ntime.sleep(0.2)\nprint(flush=True)\nwhile not d.stalls: time.sleep(0.05)"
+        with subprocess.Popen([sys.executable, "-B", "-c", script], cwd=Path(__file__).parent, stdout=subprocess.PIPE) as process:
+            self.addCleanup(process.kill)
+            assert process.stdout
+            process.stdout.readline()
+            process.send_signal(signal.SIGSTOP)
+            time.sleep(0.7)
+            process.send_signal(signal.SIGCONT)
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.wait(timeout=50)
+            process.kill()
+        self.assertEqual(process.returncode, 0)
+
+    def test_a_key_follows_only_its_inputs(self) -> None:
+        self.write("Lab/setup.sh", "#!/bin/sh\n")
+        (self.root / "Lab/setup.sh").chmod(0o755)
+        self.write("Tests/A/a.swift", 'Checkout.url("Docs/limits.md")')
+        page = "{}<!-- qualification -->\n{}<!-- /qualification -->"
+        self.write("Docs/limits.md", page.format("", ""))
+        targets = {"A": Target("Tests/A", True, ["B"]), "B": Target("Sources/B", False, [])}
+        step = Step("a", [], steps.inputs_of(self.root, targets, "A"), [])
+        self.enterContext(mock.patch.dict(os.environ, SWIFT="echo"))
+        for path, text, is_input in [
+            ("Sources/B/b.swift", "1", True), ("Sources/B/b.swift", "1", False), ("Sources/B2/b.swift", "1", False),
+            ("Docs/limits.md", page.format("", "results"), False), ("Docs/limits.md", page.format("text", ""), True),
+            ("Docs/other.md", "1", False), ("Lab/setup.sh", "#!/bin/sh\necho qemu 8", True),
+        ]:
+            before = Keys(self.root).of(step)
+            self.write(path, text)
+            self.assertEqual(Keys(self.root).of(step) != before, is_input, (path, text))
+
+    def test_a_pass_after_a_failure_is_flaky_until_the_inputs_change(self) -> None:
+        book = ledger.Ledger(self.root / "ledger.json")
+        for verdict, key, expected in [
+            ("inconclusive", "1", "inconclusive"), ("passed", "1", "proven"), ("failed", "1", "failed"), ("inconclusive", "1", "failed"),
+            ("passed", "1", "flaky"), ("passed", "1", "flaky"), ("skipped", "2", "not run"), ("passed", "2", "proven"),
+        ]:
+            book.add("a", Result(verdict, key=key))
+            self.assertEqual(ledger.state(book.read()["a"], key), expected, (verdict, key))
+        self.assertEqual(ledger.state(book.read()["a"], "3"), "stale")
+
+    def test_each_test_belongs_to_one_step(self) -> None:
+        targets = {
+            "ATests": Target("Tests/A", True, []), "BLabTests": Target("Tests/B", True, ["LabTesting"]),
+            "LabTesting": Target("Tests/L", False, []), "PackagedPrograms": Target("Sources/P", False, [])}
+        tests = ["ATests.S/a()", "ATests.T/a()", "ATests.free()", "BLabTests.S/N/a()", "BLabTests.S/a()", "BLabTests.S2/a(x:)"]
+        tags = {"ATests.T": [".exclusive"], "BLabTests.S2": [".stepPerTest"]}
+        tags |= {suite: [] for suite in ("ATests.S", "BLabTests.S", "BLabTests.S/N")}
+        for is_all, names in [
+            (False, ["ATests", "ATests.T", "BLabTests.S", "BLabTests.S2"]),
+            (True, ["all/ATests", "all/ATests.T", "all/BLabTests.S/N", "all/BLabTests.S", "all/BLabTests.S2/a"]),
+        ]:
+            found = steps.swift_steps(self.root, targets, tests, tags, tests, is_all)
+            self.assertEqual([step.name for step in found], names)
+            self.assertEqual(sorted(test for step in found for test in step.tests), tests)
+            self.assertEqual([step.tests for step in found if step.exclusive], [["ATests.T/a()"]])
+        for name, count in [("B", 3), ("S", 3), ("BLabTests.S", 2), ("S/N", 1), ("S2/a", 1), ("BLab.S", 0), ("AT", 0)]:
+            self.assertEqual(sum(steps.matches(name, test) for test in tests), count, name)
