@@ -1,7 +1,7 @@
 import Foundation
 import LabTesting
 
-/// The expected content of a VM's disks: a source image on `root`, zeros elsewhere, and the steps of `Lab/step-guest/steps.c`.
+/// The expected content of a VM's disks: a source image on `root`, zeros elsewhere, and the steps of `Lab/minimal-guest/steps.c`.
 ///
 /// Each block starts with a label, so a failure shows where wrong data came from.
 struct DiskModel: Sendable {

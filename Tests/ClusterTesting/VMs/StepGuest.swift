@@ -3,7 +3,7 @@ import Foundation
 import Lab
 import LabTesting
 
-/// Follows the serial logs of a VM that runs `Lab/step-guest/steps.c`, on all nodes of a lab.
+/// Follows the serial logs of a VM that runs `Lab/minimal-guest/steps.c`, on all nodes of a lab.
 final class StepGuest {
     /// The guest's report that a step is durable.
     struct Line: Hashable {
@@ -25,9 +25,9 @@ final class StepGuest {
 
     /// Builds the guest and returns the path of its kernel.
     static func kernel(in lab: Lab) async throws -> String {
-        let result = try await lab.client.exec([lab.tools.scripts + "/step-guest/build.sh"])
+        let result = try await lab.client.exec([lab.tools.scripts + "/minimal-guest/build.sh"])
         guard result.isSuccess else { throw Unexpected("Cannot build the step guest: \(result.errors)") }
-        return result.output.trimmingCharacters(in: .newlines)
+        return result.output.trimmingCharacters(in: .newlines) + "/steps"
     }
 
     /// Returns the lines that the guest has printed since the last call. Throws if the guest has reported an error.
