@@ -132,10 +132,10 @@ struct GuestTests {
             let echo = try await ask(["echo", host], as: Answer.self)
             // Each request waits for its answer, so the count depends on the load of the host.
             #expect((echo.answers ?? 0) > 0 && echo.errors == 0, "\(host) \(echo)")
-            let udp = try await ask(["udp", host], as: Answer.self)
+            let udp = try await ask(["udp", host] + ProbeLimit.arguments, as: Answer.self)
             #expect((udp.answered ?? 0) > 50 && udp.lost == 0 && udp.duplicated == 0, "\(host) \(udp)")
         }
-        let frames = try await ask(["frames", "--interface", "machine0", "--mac", mac], as: Frames.self)
+        let frames = try await ask(["frames", "--interface", "machine0", "--mac", mac] + ProbeLimit.arguments, as: Frames.self)
         for kind in [frames.unicast, frames.broadcast, frames.tagged, frames.taggedBroadcast] {
             #expect((kind.answered ?? 0) > 50 && kind.lost == 0 && kind.duplicated == 0, "\(frames)")
         }

@@ -16,7 +16,8 @@ extension MigrationTests {
             let before = try await machine.ready()
             let process = try machine.processes(on: before.node)
             try await RunWatcher.during(machine) {
-                let probe = try Probe(stage.lab, ["udp", machine.address.v4, "--interval-ms", "20"], as: CounterReport.self)
+                let command = ["udp", machine.address.v4, "--interval-ms", "20"] + ProbeLimit.arguments
+                let probe = try Probe(stage.lab, command, as: CounterReport.self)
                 try await Task.sleep(for: .milliseconds(300))
                 let service = try stage.node(before.node).member.processes(named: "apusd")
                 #expect(try stage.node(before.node).signal(signal, processesNamed: "apusd") == 1)

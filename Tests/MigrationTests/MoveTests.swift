@@ -52,8 +52,8 @@ extension MigrationTests {
             let machine = stage.machine
             try await machine.bring(to: Stage.n1)
             try await RunWatcher.during(machine) {
-                let probe = try Probe(
-                    stage.lab, ["frames", "--interface", "machine0", "--mac", machine.mac, "--interval-ms", "2"], as: FramesReport.self)
+                let command = ["frames", "--interface", "machine0", "--mac", machine.mac, "--interval-ms", "2"] + ProbeLimit.arguments
+                let probe = try Probe(stage.lab, command, as: FramesReport.self)
                 try await Task.sleep(for: .milliseconds(400))
                 let record = try await machine.migrate(to: Stage.n2)
                 try await Task.sleep(for: .milliseconds(500))

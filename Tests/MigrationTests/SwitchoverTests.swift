@@ -12,9 +12,8 @@ extension MigrationTests {
     struct Switchovers {
         /// Sends datagrams to each port while `body` runs, and checks that all are answered.
         private func withoutLoss(_ machine: MovingMachine, ports: [Int] = [7], _ body: () async throws -> Void) async throws {
-            let probes = try ports.map {
-                try Probe(machine.lab, ["udp", machine.address.v4, "--port", "\($0)", "--interval-ms", "4"], as: CounterReport.self)
-            }
+            let command = ["udp", machine.address.v4, "--interval-ms", "4"] + ProbeLimit.arguments
+            let probes = try ports.map { try Probe(machine.lab, command + ["--port", "\($0)"], as: CounterReport.self) }
             try await Task.sleep(for: .milliseconds(400))
             try await body()
             try await Task.sleep(for: .milliseconds(400))

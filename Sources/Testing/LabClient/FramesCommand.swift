@@ -17,6 +17,7 @@ struct FramesCommand: ParsableCommand {
     @Option(help: "The duration in seconds. (default: until SIGTERM)") var seconds: Double?
     @Option(help: "The time between two frames. The frame types alternate.") var intervalMs: Double = 2
     @Option(help: "The maximum time to wait for the last responses.") var lingerMs: Double = 8_000
+    @OptionGroup var limit: RequestLimit
 
     func validate() throws {
         if let seconds, !(seconds > 0 && seconds <= 86_400) { throw ValidationError("--seconds must be greater than 0 and at most 86400") }
@@ -40,13 +41,17 @@ struct FramesCommand: ParsableCommand {
         let deadline = Deadline(seconds: seconds)
         let interval = UInt64(intervalMs * 1e6)
         var due = Clock.monotonic()
+        var lastRequest = due
         var turn = 0
         while !deadline.isReached {
             let now = Clock.monotonic()
             if now >= due {
-                let kind = FrameKind.allCases[turn % FrameKind.allCases.count]
-                turn += 1
-                if !socket.send(probe.question(kind, at: now)) { probe.sendErrors += 1 }
+                if limit.allowsRequest(pending: probe.pending, idleNanoseconds: now - lastRequest) {
+                    let kind = FrameKind.allCases[turn % FrameKind.allCases.count]
+                    turn += 1
+                    if !socket.send(probe.question(kind, at: now)) { probe.sendErrors += 1 }
+                    lastRequest = now
+                }
                 due = max(due + interval, now)
             }
             if socket.isReadable(withinNanoseconds: deadline.remaining(until: due)) {
@@ -86,6 +91,7 @@ private struct FrameProbe {
     }
 
     var isComplete: Bool { tallies.allSatisfy { $0.answered == $0.sent } }
+    var pending: Int { tallies.reduce(0) { $0 + $1.pending } }
 
     /// The payload is that of the guest's `frames` program; the kind of the question hides in the counter's top byte.
     mutating func question(_ kind: FrameKind, at time: UInt64) -> [UInt8] {

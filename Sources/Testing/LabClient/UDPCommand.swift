@@ -16,6 +16,7 @@ struct UDPCommand: ParsableCommand {
     @Option(help: "UDP port.") var port: UInt16 = 7
     // Less than the 10 s after which the lab ends a program that was told to stop.
     @Option(help: "The maximum time to wait for the last responses.") var lingerMs: Double = 8_000
+    @OptionGroup var limit: RequestLimit
 
     func validate() throws {
         if let seconds, !(seconds > 0 && seconds <= 86_400) { throw ValidationError("--seconds must be greater than 0 and at most 86400") }
@@ -37,14 +38,18 @@ struct UDPCommand: ParsableCommand {
         var datagram = [UInt8](repeating: 0, count: 8 + Probe.byteCount)
 
         var due = Clock.monotonic()
+        var lastRequest = due
         gaps.start(at: due)
         while !deadline.isReached {
             let now = Clock.monotonic()
             if now >= due {
-                Probe.write(run, 0, to: &datagram, at: 0)
-                Probe.write(tally.ask(), now, to: &datagram, at: 8)
-                // A refused or unreachable peer is reported with the next call; the datagram then counts as lost.
-                if send(socket.descriptor, datagram, datagram.count, 0) < 0 { sendErrors += 1 }
+                if limit.allowsRequest(pending: tally.pending, idleNanoseconds: now - lastRequest) {
+                    Probe.write(run, 0, to: &datagram, at: 0)
+                    Probe.write(tally.ask(), now, to: &datagram, at: 8)
+                    // A refused or unreachable peer is reported with the next call; the datagram then counts as lost.
+                    if send(socket.descriptor, datagram, datagram.count, 0) < 0 { sendErrors += 1 }
+                    lastRequest = now
+                }
                 due = max(due + interval, now)
             }
             receive(from: socket, withinNanoseconds: deadline.remaining(until: due), run, &tally, &gaps)

@@ -63,7 +63,7 @@ struct Traffic: Sendable {
             let isThere = try await eventually(within: 60) { try await machine.answers(at: address) }
             try #require(isThere, "\(machine.name) does not answer at \(address).")
         }
-        udp = try addresses.map { try Probe(lab, ["udp", $0, "--interval-ms", "4"], as: CounterReport.self) }
+        udp = try addresses.map { try Probe(lab, ["udp", $0, "--interval-ms", "4"] + ProbeLimit.arguments, as: CounterReport.self) }
         let traces = addresses.map { _ in NSTemporaryDirectory() + "apus-echo-\(UUID().uuidString)" }
         self.traces = traces
         echo = try zip(addresses, traces).map {
