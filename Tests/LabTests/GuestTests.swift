@@ -4,7 +4,7 @@ import Lab
 import LabTesting
 import Testing
 
-/// The guest, booted from its image on a bare node, seen from the client and from its disk.
+/// Boots the Linux guest and the minimal guest on a bare node, and checks them from the client and on their disks.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct GuestTests {
     private static let mac = "52:54:00:77:01:0a"
@@ -31,8 +31,7 @@ struct GuestTests {
             machine = try await Self.start(image, on: node, lab)
             let goesOn = try await eventually(within: 60) { (Self.lastTold(machine) ?? 0) > last + 100 }
             #expect(goesOn)
-            // ACPI power button.
-            try await Self.powerButton(machine)
+            try await Self.send("system_powerdown", to: machine)
             let ended = try await machine.process.result()
             #expect(ended.isSuccess, "\(ended)")
             report = try await lab.journalReport(image)
@@ -42,6 +41,55 @@ struct GuestTests {
             let broken = try await lab.journalReport(image)
             #expect(!broken.good && broken.badChecksums == 1 && broken.missing == 1, "\(broken)")
         }
+    }
+
+    @Test("The minimal guest responds, continues its journal after a reset and a direct boot, and shuts down", .timeLimit(.minutes(3)))
+    func minimal() async throws {
+        try await withLab(try LabDescription(prefix: "gtm", nodeCount: 1)) { lab in
+            let node = try lab.node("n1")
+            let image = try lab.scratchFolder() + "/guest.img"
+            let guest = try await MinimalGuest.build(lab.tools)
+            try await guest.makeImage(at: image, options: ["apus.journal=5"])
+            let address = try #require(LabGuest.addresses(mac: Self.mac))
+
+            let first = try await Self.start(image, on: node, lab)
+            try await Self.probe(lab, address)
+            let beforeReset = try #require(Self.lastTold(first))
+            try await Self.send("system_reset", to: first)
+            let hasRebooted = try await eventually(within: 60) {
+                let boots = Self.text(first).components(separatedBy: "BOOTED")
+                return boots.count == 3 && boots[2].contains(/JOURNAL \d+\n/)
+            }
+            try #require(hasRebooted, "\(Self.text(first))")
+            try await Self.expectLimitedProbes(lab, of: first, at: address.v4)
+            #expect(node.signal(SIGKILL, processesNamed: "qemu-system-x86_64") == 1)
+            _ = try await first.process.result()
+            let killed = try await lab.journalReport(image)
+            #expect(killed.good && killed.boots == 2 && killed.last > beforeReset, "\(killed)")
+
+            let second = try await Self.start(image, on: node, lab, ["-kernel", guest.kernel, "-append", "apus.journal=5"])
+            let continues = try await eventually(within: 60) { (Self.lastTold(second) ?? 0) > killed.last }
+            #expect(continues && Self.text(second).contains("JOURNAL starts at \(killed.last + 1)\n"), "\(Self.text(second))")
+            try await Self.send("system_powerdown", to: second)
+            let ended = try await second.process.result()
+            #expect(ended.isSuccess && Self.text(second).contains("POWEROFF"), "\(ended)")
+            let report = try await lab.journalReport(image)
+            #expect(report.good && report.boots == 3, "\(report)")
+
+            // The checksum of the boot sector covers the disk from 17 MiB to 19 MiB.
+            try Self.flipBit(in: image, at: (19 << 20) - 1)
+            let damaged = try await Self.start(image, on: node, lab, awaiting: "ERROR the boot disk")
+            damaged.process.terminate()
+            _ = try await damaged.process.result()
+        }
+    }
+
+    @Test("An image of the minimal guest rejects a workload that needs Linux")
+    func unsupportedWorkload() async throws {
+        let guest = try await MinimalGuest.build(try LabTools.find())
+        let path = FileManager.default.temporaryDirectory.path + "/apus-image-\(UUID().uuidString)"
+        await #expect(throws: LabError.self) { try await guest.makeImage(at: path, options: ["apus.dirty=16:20"]) }
+        #expect(!FileManager.default.fileExists(atPath: path))
     }
 
     @Test("It boots from UEFI too", .timeLimit(.minutes(3)))
@@ -75,7 +123,9 @@ struct GuestTests {
         var monitor: String
     }
 
-    private static func start(_ image: String, on node: LabNode, _ lab: Lab, _ more: [String] = []) async throws -> Machine {
+    private static func start(
+        _ image: String, on node: LabNode, _ lab: Lab, _ more: [String] = [], awaiting line: String = "BOOTED"
+    ) async throws -> Machine {
         // Inside, the lab's folder is out of sight; /run/apus is the way between the two.
         let outside = try FileManager.default.contentsOfDirectory(atPath: node.runtimeFolder)
         for file in outside where file != "apusd.log" { try FileManager.default.removeItem(atPath: node.runtimeFolder + "/" + file) }
@@ -98,8 +148,8 @@ struct GuestTests {
             ] + more.map { $0.replacingOccurrences(of: (image as NSString).deletingLastPathComponent, with: "/run/apus") }
         let machine = Machine(
             process: try node.start(words, seconds: 170), serial: node.runtimeFolder + "/serial", monitor: node.runtimeFolder + "/monitor")
-        let hasBooted = try await eventually(within: 100) { text(machine).contains("BOOTED") }
-        try #require(hasBooted, "The guest does not boot: \(text(machine).suffix(500))")
+        let hasPrinted = try await eventually(within: 100) { text(machine).contains(line) }
+        try #require(hasPrinted, "The guest does not print \(line): \(text(machine).suffix(500))")
         return machine
     }
 
@@ -141,13 +191,26 @@ struct GuestTests {
         }
     }
 
-    private static func powerButton(_ machine: Machine) async throws {
+    /// Pauses the guest, and checks that each probe slows down at its limit and still reports the loss.
+    private static func expectLimitedProbes(_ lab: Lab, of machine: Machine, at address: String) async throws {
+        try await send("stop", to: machine)
+        let options = ["--seconds", "0.5", "--interval-ms", "1", "--linger-ms", "0", "--max-unanswered", "20"]
+        for command in [["udp", address], ["frames", "--interface", "machine0", "--mac", mac]] {
+            let result = try await lab.client.exec([lab.tools.client] + command + options)
+            // `frames` prints one count for each kind of frame.
+            let lost = result.output.matches(of: /"lost" ?: ?(\d+)/).compactMap { Int($0.1) }.reduce(0, +)
+            #expect((1...25).contains(lost), "\(result)")
+        }
+    }
+
+    /// Sends a command to QEMU's monitor.
+    private static func send(_ command: String, to machine: Machine) async throws {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: "/usr/bin/perl")
         process.arguments = [
             "-MIO::Socket::UNIX", "-e",
-            #"my $s = IO::Socket::UNIX->new($ARGV[0]) or die; print $s "system_powerdown\n"; $s->flush; sleep 1"#,
-            machine.monitor,
+            #"my $s = IO::Socket::UNIX->new($ARGV[0]) or die; print $s "$ARGV[1]\n"; $s->flush; sleep 1"#,
+            machine.monitor, command,
         ]
         try process.run()
         process.waitUntilExit()
@@ -156,12 +219,15 @@ struct GuestTests {
 
     /// Flips a bit in the record with this sequence.
     private static func corrupt(_ image: String, sequence: UInt64) async throws {
+        try flipBit(in: image, at: LabGuest.journalOffset + sequence % (LabGuest.journalByteCount / 512) * 512 + 200)
+    }
+
+    private static func flipBit(in image: String, at offset: UInt64) throws {
         let file = try #require(FileHandle(forUpdatingAtPath: image))
         defer { try? file.close() }
-        let at = LabGuest.journalOffset + sequence % (LabGuest.journalByteCount / 512) * 512 + 200
-        try file.seek(toOffset: at)
+        try file.seek(toOffset: offset)
         let byte = try #require(try file.read(upToCount: 1)?.first)
-        try file.seek(toOffset: at)
+        try file.seek(toOffset: offset)
         try file.write(contentsOf: Data([byte ^ 0x10]))
     }
 }

@@ -24,11 +24,7 @@ final class StepGuest {
     init(_ name: String, in lab: Lab) { paths = lab.nodes.map { $0.folder(of: VMName(unchecked: name)) + "/serial.log" } }
 
     /// Builds the guest and returns the path of its kernel.
-    static func kernel(in lab: Lab) async throws -> String {
-        let result = try await lab.client.exec([lab.tools.scripts + "/minimal-guest/build.sh"])
-        guard result.isSuccess else { throw Unexpected("Cannot build the step guest: \(result.errors)") }
-        return result.output.trimmingCharacters(in: .newlines) + "/steps"
-    }
+    static func kernel(in lab: Lab) async throws -> String { try await MinimalGuest.build(lab.tools).stepKernel }
 
     /// Returns the lines that the guest has printed since the last call. Throws if the guest has reported an error.
     func newLines() throws -> [Line] {
