@@ -68,7 +68,7 @@ extension MigrationTests {
         @Test("A guest that powers itself off is stopped, and stays so", .timeLimit(.minutes(4)))
         func shutdown() async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 14)
+            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 14, guest: .linux)
             try await machine.whileThere {
                 let place = try await machine.settle(within: 20)
                 try await machine.powerItselfOff(on: place.node)

@@ -47,15 +47,16 @@ extension MigrationTests {
 
         @Test("A plan moves nothing and gives numbers", .timeLimit(.minutes(4)))
         func plan() async throws {
-            let machine = try Stage.get().machine
-            try await machine.bring(to: Stage.n1)
-            let before = try await machine.settle(within: 10)
-            let plan = try await machine.client().planMigration(machine.order(to: Stage.n2))
-            #expect(plan.refusals.isEmpty && plan.willConverge && !plan.summary.isEmpty, "\(plan)")
-            #expect(plan.linkBytesPerSecond > 1 << 20 && plan.memoryBytes > 10 << 20 && plan.memoryBytes <= 256 << 20, "\(plan)")
-            #expect((plan.predictedTotalMilliseconds ?? 0) > 0, "\(plan)")
-            let after = try await machine.settle(within: 20)
-            #expect(after == before)
+            try await Stage.get().withLinuxVM(number: 41) { machine in
+                try await machine.bring(to: Stage.n1)
+                let before = try await machine.settle(within: 10)
+                let plan = try await machine.client().planMigration(machine.order(to: Stage.n2))
+                #expect(plan.refusals.isEmpty && plan.willConverge && !plan.summary.isEmpty, "\(plan)")
+                #expect(plan.linkBytesPerSecond > 1 << 20 && plan.memoryBytes > 10 << 20 && plan.memoryBytes <= 256 << 20, "\(plan)")
+                #expect((plan.predictedTotalMilliseconds ?? 0) > 0, "\(plan)")
+                let after = try await machine.settle(within: 20)
+                #expect(after == before)
+            }
         }
 
         @Test("A node describes its own API", .timeLimit(.minutes(4)))

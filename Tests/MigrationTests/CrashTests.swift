@@ -15,7 +15,7 @@ extension MigrationTests {
             .timeLimit(.minutes(4)))
         func restart() async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 21)
+            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 21, guest: .linux)
             try await machine.whileThere {
                 let first = try await machine.settle(within: 20)
                 let process = try #require(try machine.processes(on: first.node).first)
@@ -120,7 +120,7 @@ extension MigrationTests {
             .timeLimit(.minutes(4)))
         func stop() async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 22, onCrash: .stop)
+            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 22, guest: .linux, onCrash: .stop)
             try await machine.whileThere {
                 let place = try await machine.settle(within: 20)
                 let processes = try machine.processes(on: place.node)

@@ -108,7 +108,15 @@ extension MigrationTests {
         @Test("It runs on exactly one node, and a retry works", .timeLimit(.minutes(4)), arguments: tested)
         func fault(_ test: Case) async throws {
             let stage = try Stage.get()
-            let machine = stage.machine
+            // The first pass of the minimal guest is too short for a fault.
+            if test.moment == .firstPass {
+                try await stage.withLinuxVM(number: 47) { try await run(test, with: $0, on: stage) }
+            } else {
+                try await run(test, with: stage.machine, on: stage)
+            }
+        }
+
+        private func run(_ test: Case, with machine: MovingMachine, on stage: Stage) async throws {
             let place = try await machine.ready()
             let source = place.node
             let destination = other(source)

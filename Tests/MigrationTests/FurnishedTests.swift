@@ -16,7 +16,7 @@ extension MigrationTests {
         func moves() async throws {
             let stage = try Stage.get()
             let second = try #require(MACAddress("52:54:00:77:02:17"))
-            var machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 17)
+            var machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 17, guest: .linux)
             let own = [machine.address.v4, machine.address.v6].compactMap { IPNetwork($0) }
             machine.change = { definition in
                 definition.firmware = .uefi
@@ -27,7 +27,8 @@ extension MigrationTests {
             }
             try await stage.machine.quiet()
             let furnished = machine
-            try await furnished.whileThere {
+            try await stage.lab.guest().makeImage(at: stage.node(Stage.n1).runtimeFolder + "/uefi.img", options: [Stage.journal])
+            try await furnished.whileThere(image: "/run/apus/uefi.img") {
                 let began = try await furnished.client().machine(furnished.name).machine
                 #expect(began.extents.keys.sorted() == ["data", "root"] && began.firmwareVariables != nil)
                 for kind in [MigrationKind.live, .quick] {

@@ -12,19 +12,20 @@ extension MigrationTests {
     struct HostCapabilities {
         @Test("The host gets back the memory that a guest frees")
         func freePageReporting() async throws {
-            let machine = try Stage.get().machine
-            let node = try await machine.ready().node
-            let process = try #require(try machine.processes(on: node).first)
-            func residentMiB() throws -> Int {
-                let status = try String(contentsOfFile: "/proc/\(process)/status", encoding: .utf8)
-                return try #require(status.firstMatch(of: /RssAnon:\s*(\d+)/).flatMap { Int($0.1) }) >> 10
+            try await Stage.get().withLinuxVM(number: 42) { machine in
+                let node = try await machine.ready().node
+                let process = try #require(try machine.processes(on: node).first)
+                func residentMiB() throws -> Int {
+                    let status = try String(contentsOfFile: "/proc/\(process)/status", encoding: .utf8)
+                    return try #require(status.firstMatch(of: /RssAnon:\s*(\d+)/).flatMap { Int($0.1) }) >> 10
+                }
+                try await machine.type(
+                    "mkdir -p /ram; mount -t tmpfs tmpfs /ram; dd if=/dev/zero of=/ram/data bs=1M count=80 && echo FIL''LED", on: node)
+                try await machine.console(on: node).wait(for: "FILLED", seconds: 60)
+                let filled = try residentMiB()
+                try await machine.type("umount /ram", on: node)
+                #expect(try await eventually(within: 60) { try residentMiB() < filled - 50 }, "\(filled) MiB before")
             }
-            try await machine.type(
-                "mkdir -p /ram; mount -t tmpfs tmpfs /ram; dd if=/dev/zero of=/ram/data bs=1M count=80 && echo FIL''LED", on: node)
-            try await machine.console(on: node).wait(for: "FILLED", seconds: 60)
-            let filled = try residentMiB()
-            try await machine.type("umount /ram", on: node)
-            #expect(try await eventually(within: 60) { try residentMiB() < filled - 50 }, "\(filled) MiB before")
         }
 
         @Test("A node that requires KVM and lacks it accepts no VMs, and says why")

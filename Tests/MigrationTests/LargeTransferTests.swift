@@ -42,7 +42,7 @@ struct LargeTransferTests {
     @Test("Two nodes use multifd only if both have QEMU 10, and a canceled transfer can be repeated")
     func multifd() async throws {
         let system = try await LabTools.find().system(of: "trixie")
-        try await Stage.run(image: Stage.image) { stage in
+        try await Stage.run(guest: .linux, image: Stage.image) { stage in
             let vm = stage.machine
             func migrate(to node: NodeName, usesMultifd: Bool) async throws {
                 let record = try await vm.migrate(to: node)

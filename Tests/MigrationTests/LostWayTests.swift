@@ -23,7 +23,7 @@ extension MigrationTests {
         @Test("A thin disk is written by way of the new node, and nothing of it is missing there", .timeLimit(.minutes(4)))
         func thinDisk() async throws {
             let stage = try Stage.get()
-            var machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 21)
+            var machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 21, guest: .linux)
             machine.change = { $0.disks.append(VMDisk(name: "data", byteCount: 1 << 30, isThin: true)) }
             let node = try stage.node(Stage.n1)
             try await machine.whileThere {

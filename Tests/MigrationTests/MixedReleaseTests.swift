@@ -15,7 +15,7 @@ struct MixedReleaseTests {
         .timeLimit(.minutes(15)))
     func mixed() async throws {
         let system = try await LabTools.find().system(of: "trixie")
-        try await Stage.run(image: Stage.image) { stage in
+        try await Stage.run(guest: .linux, image: Stage.image) { stage in
             try await upgrade(stage, Stage.n2, to: system)
             for destination in [Stage.n1, Stage.n2] { try await move(stage, to: destination) }
             try await validate(stage)

@@ -9,18 +9,19 @@ extension MigrationTests {
     /// Nothing goes wrong: what the machine's peers see, and what the product says that it cost.
     @Suite(.serialized)
     struct Moves {
-        @Test(
-            "A move loses no packet, and says what it cost", .timeLimit(.minutes(4)),
-            arguments: [
-                (MigrationKind.live, Stage.n2), (.quick, Stage.n1), (.quick, Stage.n2), (.live, Stage.n1),
-            ])
-        func move(kind: MigrationKind, destination: NodeName) async throws {
-            let stage = try Stage.get()
-            let machine = stage.machine
+        @Test("Live and quick migrations of Linux lose no packet, and report their cost", .timeLimit(.minutes(8)))
+        func move() async throws {
+            let moves: [(MigrationKind, NodeName)] = [(.live, Stage.n2), (.quick, Stage.n1), (.quick, Stage.n2), (.live, Stage.n1)]
+            try await Stage.get().withLinuxVM(number: 45) { machine in
+                for (kind, destination) in moves { try await checkMove(of: machine, kind, to: destination) }
+            }
+        }
+
+        private func checkMove(of machine: MovingMachine, _ kind: MigrationKind, to destination: NodeName) async throws {
             try await machine.bring(to: other(destination))
             let before = try await machine.client().machine(machine.name)
             try await RunWatcher.during(machine) {
-                let traffic = try await Traffic(stage.lab, to: machine)
+                let traffic = try await Traffic(machine.lab, to: machine)
                 let record = try await machine.migrate(to: destination, kind)
                 // A peer asks again only after an answer, so their number says how busy the machine is (on one with a load of 20 fewer than
                 // 10 came in a whole move). That they go on coming says that the connection outlived the pause.
@@ -36,7 +37,7 @@ extension MigrationTests {
                 if let gap = record.visibleGapMilliseconds { #expect(gap >= blackout, "\(record)") }
                 // Nothing is lost. Of the frames that QEMU took before the stop the last two are in doubt, and are handed over again: the
                 // last one had nearly always been refused, the one before it mostly not.
-                for udp in seen.udp { #expect(udp.answered > 50 && udp.lost == 0 && udp.duplicated <= 1, "\(udp)") }
+                for udp in seen.udp { #expect(udp.answered > 50 && udp.lost == 0 && udp.duplicated <= 1, "\(kind): \(udp)") }
                 for echo in seen.echo { #expect(echo.answers >= 10 && echo.errors == 0, "\(echo), \(record)") }
             }
             let place = try await machine.settle(within: 20)

@@ -98,7 +98,7 @@ extension MigrationTests {
         @Test("Machines that leave a node at the same time keep to one bandwidth", .timeLimit(.minutes(4)))
         func sharedBandwidth() async throws {
             let stage = try Stage.get()
-            let machines = [19, 20].map { MovingMachine(lab: stage.lab, clients: stage.clients, number: $0) }
+            let machines = [19, 20].map { MovingMachine(lab: stage.lab, clients: stage.clients, number: $0, guest: .linux) }
             // Both guests boot first. One that has just started uses so little memory that its migration ends too early.
             try await machines[0].whileThere { try await machines[1].whileThere { try await checkSharedBandwidth(of: machines) } }
         }

@@ -28,7 +28,7 @@ extension MigrationTests {
                 ] as [([Fault], End)]))
         func postCopy(faults: [Fault], expected: End) async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 15)
+            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 15, guest: .linux)
             try await stage.lab.guest().makeImage(
                 at: stage.lab.node("n1").runtimeFolder + "/dirty.img", options: [Stage.journal, "apus.dirty=64:120"])
             try await stage.machine.quiet()

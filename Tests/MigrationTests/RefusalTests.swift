@@ -64,10 +64,14 @@ extension MigrationTests {
             try await machine.quiet()
         }
 
-        @Test("A migration is cancelled while memory moves", .timeLimit(.minutes(4)), arguments: [MigrationKind.live, .quick])
-        func cancelled(kind: MigrationKind) async throws {
-            let stage = try Stage.get()
-            let machine = stage.machine
+        @Test("A migration is cancelled while memory moves", .timeLimit(.minutes(4)))
+        func cancelled() async throws {
+            try await Stage.get().withLinuxVM(number: 46) { machine in
+                for kind in [MigrationKind.live, .quick] { try await cancel(kind, of: machine) }
+            }
+        }
+
+        private func cancel(_ kind: MigrationKind, of machine: MovingMachine) async throws {
             try await machine.bring(to: Stage.n1)
             let before = try await machine.settle(within: 20)
             let process = try machine.processes(on: Stage.n1)
@@ -116,7 +120,7 @@ extension MigrationTests {
             var machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 21)
             // Only n1 has the file that it boots from: each node has a folder /run/apus of its own.
             let copy = try stage.node(Stage.n1).runtimeFolder + "/vmlinuz"
-            try FileManager.default.copyItem(atPath: try await stage.lab.guest().kernel, toPath: copy)
+            try FileManager.default.copyItem(atPath: try await MinimalGuest.build(stage.lab.tools).kernel, toPath: copy)
             let path = "/run/apus/vmlinuz"
             machine.change = { $0.firmware = .kernel(path: path, initrd: nil, commandLine: "console=ttyS0") }
             try await machine.create()

@@ -40,7 +40,7 @@ extension MigrationTests {
         @Test("A guest that switches itself off while it is copied is stopped, and can be started", .timeLimit(.minutes(4)))
         func offWhileCopied() async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 20)
+            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 20, guest: .linux)
             try await machine.whileThere {
                 _ = try await machine.settle(within: 20)
                 // Slow enough that it is still being copied when the guest has heard.
@@ -62,7 +62,15 @@ extension MigrationTests {
             arguments: [Moment.firstPass, .committing])
         func serviceStops(moment: Moment) async throws {
             let stage = try Stage.get()
-            let machine = stage.machine
+            // The first pass of the minimal guest is too short to be interrupted.
+            if moment == .firstPass {
+                try await stage.withLinuxVM(number: 48) { try await stopService(at: moment, moving: $0, on: stage) }
+            } else {
+                try await stopService(at: moment, moving: stage.machine, on: stage)
+            }
+        }
+
+        private func stopService(at moment: Moment, moving machine: MovingMachine, on stage: Stage) async throws {
             try await machine.bring(to: Stage.n1)
             let held = try moment.held.map { try stage.hold($0, on: Stage.n1) }
             defer { try? held?.release() }

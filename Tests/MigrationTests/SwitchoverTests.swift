@@ -26,25 +26,26 @@ extension MigrationTests {
         @Test("A destination that resumed the guest without the source gets the frames later, and sets the guest's clock")
         func lateRequest() async throws {
             let stage = try Stage.get()
-            let machine = stage.machine
-            let source = try await machine.ready().node
-            let began = Int(Date().timeIntervalSince1970)
-            let held = try stage.hold("resuming", on: source)
-            defer { try? held.release() }
-            try await withoutLoss(machine) {
-                let migration = try await machine.start(machine.order(to: other(source)))
-                try #require(try await eventually(within: 40) { await machine.status(on: other(source))?.state == .running })
-                // Longer than an older version waits for frames.
-                try await Task.sleep(for: .seconds(4))
-                try held.release()
-                let record = try await machine.record(of: migration, within: 60)
-                // The guest was paused for at least 2 s, which is 500 datagrams.
-                #expect(record.outcome == .completed && record.forwardedFrames > 100, "\(record)")
+            try await stage.withLinuxVM(number: 44) { machine in
+                let source = try await machine.ready().node
+                let began = Int(Date().timeIntervalSince1970)
+                let held = try stage.hold("resuming", on: source)
+                defer { try? held.release() }
+                try await withoutLoss(machine) {
+                    let migration = try await machine.start(machine.order(to: other(source)))
+                    try #require(try await eventually(within: 40) { await machine.status(on: other(source))?.state == .running })
+                    // Longer than an older version waits for frames.
+                    try await Task.sleep(for: .seconds(4))
+                    try held.release()
+                    let record = try await machine.record(of: migration, within: 60)
+                    // The guest was paused for at least 2 s, which is 500 datagrams.
+                    #expect(record.outcome == .completed && record.forwardedFrames > 100, "\(record)")
+                }
+                let console = try machine.console(on: other(source))
+                try await console.wait(for: "CLOCK", seconds: 30)
+                let time = console.text.split(whereSeparator: \.isWhitespace).drop { $0 != "CLOCK" }.dropFirst().first.flatMap { Int($0) }
+                #expect((began...Int(Date().timeIntervalSince1970)).contains(try #require(time)))
             }
-            let console = try machine.console(on: other(source))
-            try await console.wait(for: "CLOCK", seconds: 30)
-            let time = console.text.split(whereSeparator: \.isWhitespace).drop { $0 != "CLOCK" }.dropFirst().first.flatMap { Int($0) }
-            #expect((began...Int(Date().timeIntervalSince1970)).contains(try #require(time)))
         }
 
         @Test("After a slow commit, the destination waits for the frames before it resumes the guest")
@@ -92,7 +93,7 @@ extension MigrationTests {
         @Test("An adapter with two queues loses no frame, and uses both again after a migration or a restart of the service")
         func queues() async throws {
             let stage = try Stage.get()
-            var changed = MovingMachine(lab: stage.lab, clients: stage.clients, number: 31)
+            var changed = MovingMachine(lab: stage.lab, clients: stage.clients, number: 31, guest: .linux)
             changed.change = { ($0.vcpus, $0.interfaces[0].queues) = (2, 2) }
             let machine = changed
             try await machine.whileThere {
@@ -139,7 +140,7 @@ extension MigrationTests {
         @Test("A thin disk grows before a long migration")
         func thinDisk() async throws {
             let stage = try Stage.get()
-            var machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 32)
+            var machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 32, guest: .linux)
             machine.change = { $0.disks.append(VMDisk(name: "data", byteCount: 512 << 20, isThin: true)) }
             try await machine.whileThere {
                 let source = try await machine.ready().node

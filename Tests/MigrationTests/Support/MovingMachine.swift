@@ -16,11 +16,17 @@ struct MovingMachine: Sendable {
     let address: (v4: String, v6: String)
     var memoryMiB = 256
     var onCrash = CrashPolicy.restart
+    /// The guest that boots unless ``create(image:)`` gets an image.
+    let guest: LabGuestType
     /// What is special about it.
     var change: @Sendable (inout VMDefinition) -> Void = { _ in }
 
     /// - Parameter number: 1 to 99; makes its name and its addresses.
-    init(lab: Lab, clients: [NodeName: NodeClient], number: Int, memoryMiB: Int = 256, onCrash: CrashPolicy = .restart) {
+    init(
+        lab: Lab, clients: [NodeName: NodeClient], number: Int, guest: LabGuestType = .minimal, memoryMiB: Int = 256,
+        onCrash: CrashPolicy = .restart
+    ) {
+        self.guest = guest
         self.lab = lab
         self.clients = clients
         name = VMName(unchecked: "web\(number)")
@@ -45,10 +51,12 @@ struct MovingMachine: Sendable {
 
     func client(_ node: NodeName = Stage.n1) throws -> NodeClient { try #require(clients[node]) }
 
-    /// - Parameter image: A disk image to boot from. Without it, the standard guest boots directly, unless ``change`` sets the firmware.
+    /// - Parameter image: A disk image to boot from. Without it, ``guest`` boots directly, unless ``change`` sets the firmware.
     func create(image: String? = nil) async throws {
         var definition = try definition
-        if image == nil, definition.firmware == .bios { definition.firmware = try await lab.guest().directBoot(options: [Stage.journal]) }
+        if image == nil, definition.firmware == .bios {
+            definition.firmware = try await guest.directBoot(options: [Stage.journal], tools: lab.tools)
+        }
         _ = try await client().createMachine(CreateMachineRequest(definition: definition, image: image ?? Stage.image))
     }
 
@@ -57,7 +65,7 @@ struct MovingMachine: Sendable {
         _ = try await client().createMachine(CreateMachineRequest(definition: definition))
     }
 
-    /// How long a guest may take to boot on a machine that has a lot else to do; it takes about 4 s.
+    /// The time limit for a boot on a busy host. Linux usually takes about 4 s.
     static let bootSeconds = 90.0
 
     /// Runs a test with it, created and booted. It is gone afterwards, whatever happened.
