@@ -30,7 +30,8 @@ struct BackupMonthTests {
             let stage = try await ClusterStage.build(prefix: prefix, nodes: 2, hasWitness: true, tools: try toolsWithClock())
             try await stage.settle()
             try await GuestMachine.prepare(stage)
-            let machines = [GuestMachine(stage, number: 1), GuestMachine(stage, number: 2, isThin: true)]
+            // The weekly verification waits for the guest agent.
+            let machines = [GuestMachine(stage, number: 1, guest: .linux), GuestMachine(stage, number: 2, isThin: true)]
             for (machine, node) in zip(machines, [Self.n1, Self.n2]) {
                 try await machine.create(on: node)
                 _ = try await machine.client(node).startMachine(machine.name)

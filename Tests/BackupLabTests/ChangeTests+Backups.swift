@@ -197,7 +197,7 @@ extension ChangeTests {
     func discardDuringBackup() async throws {
         let stage = try MachinesTrait.get().stage
         // No other test of the suite uses this name. An old serial log would make the guest appear to have booted.
-        let machine = GuestMachine(stage, number: 9)
+        let machine = GuestMachine(stage, number: 9, guest: .linux)
         try await machine.makeWhole()
         let client = try machine.client(Self.n1).waiting(.seconds(120))
         let folder = "/tmp/apus-discarded-\(UUID().uuidString.prefix(8))"
@@ -208,8 +208,8 @@ extension ChangeTests {
             name: machine.name, id: machine.id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
             disks: [VMDisk(name: "root", byteCount: 64 << 20), VMDisk(name: "data", byteCount: 256 << 20, isThin: true)], interfaces: [],
             freezesForBackup: false)
-        _ = try await client.createMachine(
-            CreateMachineRequest(definition: definition, images: ["root": GuestMachine.image, "data": data]))
+        let images = ["root": try await machine.bootImage(), "data": data]
+        _ = try await client.createMachine(CreateMachineRequest(definition: definition, images: images))
         _ = try await client.startMachine(machine.name)
         try await machine.awaitRecords(beyond: 0)
         let discard = "blkdiscard /dev/vdb && head -c 4 /dev/vdb | tr '\\0' 0"

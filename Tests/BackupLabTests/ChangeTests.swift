@@ -13,7 +13,7 @@ import Testing
 ///
 /// Goal: a machine has at every moment what its definition says, so that it can move, fail over and be started anywhere; and nothing that was on a
 /// disk is lost by a change.
-@Suite(.serialized, .machines, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, MachinesTrait(guest: .linux), .enabled(if: geteuid() == 0, "The lab needs root."))
 struct ChangeTests {
     private let n1 = ClusterStage.n1
     private let n2 = ClusterStage.n2

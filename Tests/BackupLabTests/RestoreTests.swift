@@ -31,7 +31,7 @@ struct RestoreTests {
         try await lab.formCluster(of: old, witness: .disk(try await lab.diskID(lun: 1)))
         try await lab.makeVolume()
         let options = ["apus.journal=40:/dev/vda:\(LabGuest.journalOffset):\(GuestMachine.journalByteCount)"]
-        try await lab.guest().makeImage(at: old[0].stateFolder + "/guest.img", options: options)
+        try await MinimalGuest.build(lab.tools).makeImage(at: old[0].stateFolder + "/guest.img", options: options)
         let id = UUID()
         _ = try await client.createMachine(CreateMachineRequest(definition: Self.definition(Self.web, id), image: GuestMachine.image))
         _ = try await client.startMachine(Self.web)

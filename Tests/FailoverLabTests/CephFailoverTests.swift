@@ -21,7 +21,7 @@ struct CephFailoverTests {
             try await stage.settle()
             try await GuestMachine.prepare(stage)
             try await stage.pauseExtraNodes()
-            let vm = GuestMachine(stage, number: 1)
+            let vm = GuestMachine(stage, number: 1, guest: .linux)
             try await vm.create(bootsFromDisk: false)
             _ = try await vm.client(n1).startMachine(vm.name)
             try await vm.awaitRecords(beyond: 0)

@@ -19,11 +19,16 @@ struct FailoverTests {
     /// It has just come from the other one, which still tidies up after the move when it gets it back.
     @Test("a node loses power: its machine is started on the other one, and stays there", .timeLimit(.minutes(4)))
     func powerCut() async throws {
-        let machine = try MachinesTrait.get()
+        let shared = try MachinesTrait.get()
+        try await shared.bring(to: ClusterStage.n1)
+        try await shared.withLinuxVM(number: 2) { try await cutPower(under: $0) }
+    }
+
+    private func cutPower(under machine: GuestMachine) async throws {
         try await machine.bring(to: ClusterStage.n1)
         // Its datagrams reach the source again once the destination is off, which must not keep the source forwarding them.
         let probe = try machine.stage.lab.client.start(
-            [machine.stage.lab.tools.client, "udp", "10.77.0.1", "--interval-ms", "20"], seconds: 200)
+            [machine.stage.lab.tools.client, "udp", "10.77.0.2", "--interval-ms", "20"], seconds: 200)
         defer { probe.terminate() }
         #expect(try await machine.record(of: machine.start(to: ClusterStage.n2), on: ClusterStage.n1).outcome == .completed)
         // The QEMU that it has left may still be there for a moment.
@@ -37,9 +42,10 @@ struct FailoverTests {
         try await machine.stage.settle()
         #expect(try await machine.settle().node == ClusterStage.n1)
         let sentences = try await machine.client(ClusterStage.n1).events(after: 0).map(\.sentence)
-        #expect(sentences.contains("web1 failed over from n2 to n1."))
+        #expect(sentences.contains("web2 failed over from n2 to n1."))
         let log = try String(contentsOfFile: machine.stage.node(ClusterStage.n1).serviceLog, encoding: .utf8)
         #expect(!log.contains("frame forwarding timed out"))
+        try await machine.awaitRecords(beyond: machine.lastRecord())
         try await checkJournal(machine)
     }
 

@@ -21,8 +21,9 @@ struct IsolationTests {
         var victim: LabNode
         var stage: ClusterStage { machine.stage }
 
-        init() async throws {
-            machine = try MachinesTrait.get()
+        /// - Parameter vm: The default is the suite's VM.
+        init(_ vm: GuestMachine? = nil) async throws {
+            machine = try vm ?? MachinesTrait.get()
             try await machine.makeWhole()
             survivor = try await machine.stage.holder()
             victim = try machine.stage.node(other(survivor))
@@ -72,7 +73,11 @@ struct IsolationTests {
 
     @Test("an isolated node keeps its VM running, through a migration and a restart of its service", .timeLimit(.minutes(4)))
     func keepsRunning() async throws {
-        let scene = try await Scene()
+        // The migration of the minimal guest would end before the isolation.
+        try await MachinesTrait.get().withLinuxVM(number: 2) { try await isolateDuringMigration(Scene($0)) }
+    }
+
+    private func isolateDuringMigration(_ scene: Scene) async throws {
         let (machine, victim) = (scene.machine, scene.victim)
         try await RunWatcher.during(machine) { watch in
             let migration = try await machine.start(to: scene.survivor, bandwidth: 8_000_000)

@@ -18,7 +18,7 @@ struct PlacementLabTests {
     func coldStart() async throws {
         try await withCluster(nodes: 2) { stage, shell in
             try await GuestMachine.prepare(stage)
-            let dc = GuestMachine(stage, number: 1)
+            let dc = GuestMachine(stage, number: 1, guest: .linux)
             try await dc.create(on: n1)
             for name in ["sql", "app"] { try await create(name, on: 1, in: shell) }
             try await create("urgent", on: 1, "after=web1", in: shell)

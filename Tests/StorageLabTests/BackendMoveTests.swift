@@ -51,7 +51,7 @@ struct BackendMoveTests {
             try await lab.formCluster(of: [lab.nodes[0]], witness: .none)
             let (stage, shell) = (ClusterStage(lab, hasWitness: false), ShellLab(lab: lab, folder: "/var/lib/apus"))
             try await lab.makeLocalVolume(label: "local")
-            try await lab.guest().makeImage(at: lab.nodes[0].stateFolder + "/guest.img", options: [])
+            try await MinimalGuest.build(lab.tools).makeImage(at: lab.nodes[0].stateFolder + "/guest.img")
             let guest = try await startGuest(in: stage)
             try await createOtherVMs(shell)
 

@@ -24,7 +24,8 @@ struct ThinDiskTests {
             disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: true), VMDisk(name: "data", byteCount: 1 << 30, isThin: true)],
             interfaces: [])
         let client = try machine.client(n1)
-        let created = try await client.createMachine(CreateMachineRequest(definition: definition, image: GuestMachine.image))
+        let image = try await machine.bootImage()
+        let created = try await client.createMachine(CreateMachineRequest(definition: definition, image: image))
         #expect(created.machine.extents["data"]?.byteCount == 256 << 20)
         _ = try await client.startMachine(machine.name)
         try await awaitBoot(of: machine, on: n1)
@@ -44,7 +45,7 @@ struct ThinDiskTests {
 
     @Test("A thin disk grows while a new thick disk is zeroed, and the change keeps that growth", .timeLimit(.minutes(8)))
     func growDuringZeroing() async throws {
-        let machine = GuestMachine(try MachinesTrait.get().stage, number: 6)
+        let machine = GuestMachine(try MachinesTrait.get().stage, number: 6, guest: .linux)
         let (client, lab) = (try machine.client(n1), machine.stage.lab)
         _ = try await start(machine)
         var definition = try await client.machine(machine.name).machine.definition
@@ -69,7 +70,7 @@ struct ThinDiskTests {
 
     @Test("They grow while they are written, move, are copied, and go back to what they were", .timeLimit(.minutes(6)))
     func grow() async throws {
-        let machine = GuestMachine(try MachinesTrait.get().stage, number: 7)
+        let machine = GuestMachine(try MachinesTrait.get().stage, number: 7, guest: .linux)
         let client = try machine.client(n1)
         var definition = try await start(machine)
         let before = SnapshotRequest(name: SnapshotName(unchecked: "before"))
@@ -85,7 +86,7 @@ struct ThinDiskTests {
         #expect(try await machine.run(Self.read, on: n2) == "end")
 
         // While it runs, and when it is stopped; both copies have what it has.
-        let copy = GuestMachine(machine.stage, number: 8)
+        let copy = GuestMachine(machine.stage, number: 8, guest: .linux)
         for isRunning in [true, false] {
             if !isRunning { _ = try await client.stopMachine(machine.name, force: true) }
             definition.name = copy.name
@@ -140,7 +141,7 @@ struct ThinDiskTests {
 
     @Test("On a full volume a guest stands still, and goes on by itself when there is room", .timeLimit(.minutes(6)))
     func fullVolume() async throws {
-        let machine = GuestMachine(try MachinesTrait.get().stage, number: 7)
+        let machine = GuestMachine(try MachinesTrait.get().stage, number: 7, guest: .linux)
         let client = try machine.client(n1).waiting(.seconds(200))
         _ = try await start(machine)
         // Until there is no room left for the next step of a disk.

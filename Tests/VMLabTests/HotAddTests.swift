@@ -41,7 +41,7 @@ extension MachineTests {
 struct HotAddTests {
     @Test("Ignored additions are reported, and used ones survive a migration, a save, a failover and a revert", .timeLimit(.minutes(15)))
     func lifecycle() async throws {
-        let vm = GuestMachine(try MachinesTrait.get().stage, number: 2, isThin: true)
+        let vm = GuestMachine(try MachinesTrait.get().stage, number: 2, guest: .linux, isThin: true)
         let client = try vm.client(ClusterStage.n1).waiting(.seconds(120))
         func run(_ command: String) async throws -> String { try await vm.run(command, on: vm.settle(within: 120).node) }
         func wait(until condition: (VMStatus) -> Bool) async throws {

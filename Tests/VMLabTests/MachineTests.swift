@@ -186,7 +186,13 @@ struct MachineTests {
     @Test(
         "a node loses all networks while memory is sent, and returns: its old guest neither runs nor writes again", .timeLimit(.minutes(4)))
     func cutDuringTransfer() async throws {
-        let machine = try MachinesTrait.get()
+        let shared = try MachinesTrait.get()
+        try await shared.bring(to: holder(shared))
+        // The transfer of the minimal guest would end before the cut.
+        try await shared.withLinuxVM(number: 2) { try await cutNetworks(duringTransferOf: $0) }
+    }
+
+    private func cutNetworks(duringTransferOf machine: GuestMachine) async throws {
         let holder = try await holder(machine)
         let source = other(holder)
         try await machine.bring(to: source)

@@ -11,20 +11,21 @@ import Testing
 extension MachineTests {
     @Test("the load history of a VM has its memory usage on every node", .timeLimit(.minutes(10)))
     func memoryHistory() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: ClusterStage.n2)
-        let definition = try await machine.client(ClusterStage.n2).machine(machine.name).machine.definition
-        let plausible: ClosedRange<Double> = 1_048_576...Double(definition.memoryMiB << 20) * 1.01
-        for node in ClusterStage.nodes {
-            var values: [Double] = []
-            // A value appears when its interval of five minutes has ended.
-            let isRecorded = try await eventually(within: 360, every: 2_000) {
-                let history = try await machine.client(node).call(Endpoints.loadHistory, definition.id.uuidString, UInt64(1))
-                values = history.curves.first { $0.figure == .memory }?.values ?? []
-                return values.contains { plausible.contains($0) }
+        try await MachinesTrait.get().withLinuxVM(number: 6) { machine in
+            try await machine.bring(to: ClusterStage.n2)
+            let definition = try await machine.client(ClusterStage.n2).machine(machine.name).machine.definition
+            let plausible: ClosedRange<Double> = 1_048_576...Double(definition.memoryMiB << 20) * 1.01
+            for node in ClusterStage.nodes {
+                var values: [Double] = []
+                // A value appears when its interval of five minutes has ended.
+                let isRecorded = try await eventually(within: 360, every: 2_000) {
+                    let history = try await machine.client(node).call(Endpoints.loadHistory, definition.id.uuidString, UInt64(1))
+                    values = history.curves.first { $0.figure == .memory }?.values ?? []
+                    return values.contains { plausible.contains($0) }
+                }
+                try #require(isRecorded, "\(node): \(values)")
+                #expect(values.count == 12)
             }
-            try #require(isRecorded, "\(node): \(values)")
-            #expect(values.count == 12)
         }
     }
 

@@ -11,7 +11,7 @@ import Testing
 /// Pauses, saved states and snapshots with memory.
 ///
 /// The guest's boot ID shows whether its memory survived. Its journal shows whether that memory matched the disk.
-@Suite(.serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, MachinesTrait(guest: .linux, bootsMachine: false), .enabled(if: geteuid() == 0, "The lab needs root."))
 struct SavedStateTests {
     private struct Guest: Sendable {
         let vm: GuestMachine

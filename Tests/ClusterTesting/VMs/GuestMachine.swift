@@ -10,7 +10,7 @@ import Testing
 struct GuestMachine: Sendable {
     /// In the lab's clusters; small rings, so that reading one takes no time.
     static let journalByteCount: UInt64 = 4 << 20
-    /// As the nodes see it, also after they were off.
+    /// The image of the minimal guest, as the nodes see it. It survives a power cut.
     static let image = "/var/lib/apus/guest.img"
     private static let journalOption = "apus.journal=40:/dev/vda:\(LabGuest.journalOffset):\(journalByteCount)"
 
@@ -19,13 +19,18 @@ struct GuestMachine: Sendable {
     var id = UUID()
     /// The disk that ``journal()`` reads.
     var journalDisk = "root"
+    let guest: LabGuestType
     let mac: String
     let onCrash: CrashPolicy
     let isThin: Bool
     let memoryMiB: Int
 
     /// - Parameter number: 1 to 9; makes its name and its addresses.
-    init(_ stage: ClusterStage, number: Int, onCrash: CrashPolicy = .restart, isThin: Bool = false, memoryMiB: Int = 256) {
+    init(
+        _ stage: ClusterStage, number: Int, guest: LabGuestType = .minimal, onCrash: CrashPolicy = .restart, isThin: Bool = false,
+        memoryMiB: Int = 256
+    ) {
+        self.guest = guest
         self.memoryMiB = memoryMiB
         self.isThin = isThin
         self.stage = stage
@@ -34,10 +39,11 @@ struct GuestMachine: Sendable {
         self.onCrash = onCrash
     }
 
-    /// Builds the guest's image and a volume for machines. Once for each lab.
+    /// Creates ``image`` and a volume for VMs. Call it once for each lab.
     static func prepare(_ stage: ClusterStage) async throws {
+        let guest = try await MinimalGuest.build(stage.lab.tools)
         for node in ClusterStage.nodes {
-            try await stage.lab.guest().makeImage(at: stage.node(node).stateFolder + "/guest.img", options: [journalOption])
+            try await guest.makeImage(at: stage.node(node).stateFolder + "/guest.img", options: [journalOption])
         }
         try await stage.lab.makeVolume()
     }
@@ -45,8 +51,19 @@ struct GuestMachine: Sendable {
     /// Each operation may take as long as an operator would wait.
     func client(_ node: NodeName) throws -> NodeClient { try stage.client(of: node).waiting(.seconds(60)) }
 
-    /// Firmware that boots the same guest as the image, but faster.
-    func directBoot() async throws -> Firmware { try await stage.lab.guest().directBoot(options: [Self.journalOption]) }
+    /// Returns the path of an image that boots ``guest``, as the nodes see it. The first call for Linux creates that image.
+    func bootImage() async throws -> String {
+        guard guest == .linux else { return Self.image }
+        for node in ClusterStage.nodes {
+            let path = try stage.node(node).stateFolder + "/linux.img"
+            if FileManager.default.fileExists(atPath: path) { continue }
+            try await guest.makeImage(at: path, options: [Self.journalOption], tools: stage.lab.tools)
+        }
+        return "/var/lib/apus/linux.img"
+    }
+
+    /// Firmware that boots the same guest as ``bootImage()``, but faster.
+    func directBoot() async throws -> Firmware { try await guest.directBoot(options: [Self.journalOption], tools: stage.lab.tools) }
 
     /// - Parameter bootsFromDisk: Pass false to save CPU time, unless the boot is to prove that the disk is intact.
     func create(on node: NodeName = ClusterStage.n1, bootsFromDisk: Bool = true) async throws {
@@ -56,7 +73,25 @@ struct GuestMachine: Sendable {
             disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: isThin ? true : nil)],
             interfaces: [VMInterface(name: "net0", mac: try #require(MACAddress(mac)), bridge: "br0", hasMACFilter: true)],
             onCrash: onCrash)
-        _ = try await client(node).createMachine(CreateMachineRequest(definition: definition, image: Self.image))
+        let image = bootsFromDisk ? try await bootImage() : Self.image
+        _ = try await client(node).createMachine(CreateMachineRequest(definition: definition, image: image))
+    }
+
+    /// Runs `body` with another VM in the same cluster that has booted Linux, and deletes that VM afterward.
+    func withLinuxVM(number: Int, _ body: (GuestMachine) async throws -> Void) async throws {
+        try await makeWhole()
+        let linux = GuestMachine(stage, number: number, guest: .linux)
+        try await linux.create(bootsFromDisk: false)
+        do {
+            _ = try await linux.client(ClusterStage.n1).startMachine(linux.name)
+            try await linux.waitForGuest()
+            try await body(linux)
+        } catch {
+            try? await makeWhole()
+            try? await linux.delete()
+            throw error
+        }
+        try await linux.delete()
     }
 
     func delete() async throws {
@@ -172,7 +207,7 @@ struct GuestMachine: Sendable {
         return (migration, held)
     }
 
-    /// Runs a command at its guest's console, and gives back what that printed.
+    /// Runs a command on the console of a Linux guest, and returns its output.
     func run(_ command: String, on node: NodeName, within seconds: Double = 120) async throws -> String {
         let typing = #"""
             my $console = IO::Socket::UNIX->new($ARGV[0]) or die "console: $!";

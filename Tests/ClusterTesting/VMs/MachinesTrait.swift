@@ -8,6 +8,8 @@ import Testing
 struct MachinesTrait: SuiteTrait, TestScoping {
     @TaskLocal static var machine: GuestMachine?
 
+    /// The guest of the suite's VM. For a single test that needs Linux, use ``GuestMachine/withLinuxVM(number:_:)``.
+    var guest = LabGuestType.minimal
     /// Whether the suite's VM is started.
     var bootsMachine = true
     /// See ``GuestMachine/create(on:bootsFromDisk:)``.
@@ -23,7 +25,7 @@ struct MachinesTrait: SuiteTrait, TestScoping {
             let stage = try await ClusterStage.build(prefix: prefix, nodes: 2, hasWitness: true, usesMigrationNetwork: usesMigrationNetwork)
             try await stage.settle()
             try await GuestMachine.prepare(stage)
-            let machine = GuestMachine(stage, number: 1)
+            let machine = GuestMachine(stage, number: 1, guest: guest)
             try await machine.create(bootsFromDisk: bootsFromDisk)
             if bootsMachine {
                 _ = try await machine.client(ClusterStage.n1).startMachine(machine.name)
@@ -37,8 +39,8 @@ struct MachinesTrait: SuiteTrait, TestScoping {
 
 extension Trait where Self == MachinesTrait {
     static var machines: MachinesTrait { MachinesTrait() }
-    /// For suites that check only the journal on the VM's disk. Each boot takes about half the CPU time.
+    /// For suites that check only the journal on the VM's disk.
     static var machinesWithDirectBoot: MachinesTrait { MachinesTrait(bootsFromDisk: false) }
-    /// For suites whose tests create their own VMs. It saves a boot, and the CPU time of an unused guest.
+    /// For suites whose tests create their own VMs.
     static var machinesWithoutBoot: MachinesTrait { MachinesTrait(bootsMachine: false) }
 }
