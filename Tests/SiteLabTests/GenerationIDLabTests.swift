@@ -21,7 +21,7 @@ struct GenerationIDLabTests {
     func lifecycle() async throws {
         try await TwoSites.run(hq: 2) { sites in
             let (hq, dr) = (sites.hq, sites.dr)
-            let guest = try await sites.guest(1) { $0.disks[0].isThin = true }
+            let guest = try await sites.guest(1, type: .linux) { $0.disks[0].isThin = true }
             let first = try await verifiedID(of: guest, at: hq)
             #expect(try await hq.apus("vm show web1").contains(first.uuidString.lowercased()))
             let destination = guest.node(at: hq)?.name == ClusterStage.n1 ? ClusterStage.n2 : ClusterStage.n1

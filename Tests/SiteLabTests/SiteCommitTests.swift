@@ -15,7 +15,7 @@ struct SiteCommitTests {
         try await TwoSites.run(dr: 2) { sites in
             let (hq, dr) = (sites.hq, sites.dr)
             // root stays thick, data is thin, and the replica of extra is converted.
-            let guest = try await sites.guest(1) { $0.disks.append(VMDisk(name: "extra", byteCount: 16 << 20)) }
+            let guest = try await sites.guest(1, type: .linux) { $0.disks.append(VMDisk(name: "extra", byteCount: 16 << 20)) }
             try await write("old", in: guest, at: hq)
             try await guest.replicate(every: "1h")
             _ = try await dr.client().call(Endpoints.convertDisks, guest.name, body: ConvertDisksRequest(isThin: true, disks: ["extra"]))

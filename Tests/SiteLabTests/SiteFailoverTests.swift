@@ -14,7 +14,7 @@ struct SiteFailoverTests {
     func linkOutage() async throws {
         try await TwoSites.run { sites in
             let (hq, dr) = (sites.hq, sites.dr)
-            let guest = try await sites.guest(1) { $0.disks.append(VMDisk(name: "static", byteCount: 16 << 20)) }
+            let guest = try await sites.guest(1, type: .linux) { $0.disks.append(VMDisk(name: "static", byteCount: 16 << 20)) }
             try await guest.run("dd if=/dev/urandom of=/dev/vdc bs=1M count=16 oflag=direct", at: hq)
             let replicated = guest.lastRecord(at: hq)
             try await guest.replicate()

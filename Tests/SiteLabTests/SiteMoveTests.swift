@@ -13,7 +13,7 @@ struct SiteMoveTests {
     @Test("A replicated VM moves live to the other site and back, with all writes and its TCP connection")
     func thereAndBack() async throws {
         try await TwoSites.run(dr: 2) { sites in
-            let guest = try await sites.guest(1)
+            let guest = try await sites.guest(1, type: .linux)
             try await guest.replicate()
             let plan: MigrationPlan = try await sites.hq.json("vm migrate web1 --to dr/n2 --plan --max-downtime 5s")
             #expect(plan.memoryBytes > 0 && plan.linkBytesPerSecond > 0 && plan.summary.contains("--restart"))
@@ -40,7 +40,7 @@ struct SiteMoveTests {
     @Test("A power-off cancels a move whose disk copy would take minutes")
     func powerOff() async throws {
         try await TwoSites.run { sites in
-            let guest = try await sites.guest(1)
+            let guest = try await sites.guest(1, type: .linux)
             try await sites.hq.apus("replica add web1 --to dr --bandwidth 1Mbit")
             try await sites.hq.apus("vm migrate web1 --to dr/ --detach")
             try await sites.hq.apus("vm stop web1 --force")
@@ -75,7 +75,7 @@ struct SiteMoveTests {
     @Test("A thin disk grows at the destination while its QEMU waits for the memory")
     func growingDisk() async throws {
         try await TwoSites.run { sites in
-            let guest = try await sites.guest(1) { $0.disks.append(VMDisk(name: "bulk", byteCount: 1 << 30, isThin: true)) }
+            let guest = try await sites.guest(1, type: .linux) { $0.disks.append(VMDisk(name: "bulk", byteCount: 1 << 30, isThin: true)) }
             try await guest.replicate()
             try await guest.run("yes apus | head -c 1048576 >/mib; for i in $(seq 220); do cat /mib; done >/dev/vdc", at: sites.hq)
             try await guest.waitForPoint(at: sites.dr, within: 600)
@@ -93,7 +93,7 @@ struct SiteMoveTests {
     @Test("VMs with UEFI, cloud-init and a TPM move live, and a paused or saved VM is rejected")
     func firmware() async throws {
         try await TwoSites.run { sites in
-            let guest = try await sites.guest(1, firmware: .uefi) { $0.cloudInit = CloudInit() }
+            let guest = try await sites.guest(1, type: .linux, firmware: .uefi) { $0.cloudInit = CloudInit() }
             try await guest.move(from: sites.hq, to: sites.dr)
             try await guest.expectJournal(at: sites.dr, boots: 1)
             for (command, reason) in [("pause", "is paused"), ("save", "has a saved state")] {
@@ -163,7 +163,7 @@ extension SiteGuest {
         #expect(journal.last >= written && journal.boots == boots, "\(journal)")
     }
 
-    /// Runs a shell command on the serial console, and waits for its success.
+    /// Runs a shell command on the serial console of a Linux guest, and waits for its success.
     func run(_ command: String, at site: TestSite) async throws {
         let console = GuestConsole(try #require(node(at: site)).folder(of: name) + "/serial.log")
         let (channel, mark) = (try await site.client().openChannel(.serial, of: name, isPassedOn: false), UUID().uuidString.prefix(6))

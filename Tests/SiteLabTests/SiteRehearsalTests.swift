@@ -14,7 +14,7 @@ struct SiteRehearsalTests {
     func failureAndSchedule() async throws {
         try await TwoSites.run { sites in
             let dr = sites.dr
-            let linux = try await sites.guest(1, starts: false)
+            let linux = try await sites.guest(1, type: .linux, starts: false)
             let blank = try await sites.guest(2, starts: false) { $0.firmware = .bios }
             try await sites.hq.apus("vm set web2 readyTimeout=3s")
             for guest in [linux, blank] { try await guest.replicate(every: "1h") }

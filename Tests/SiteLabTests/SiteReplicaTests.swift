@@ -138,7 +138,7 @@ struct SiteReplicaTests {
     @Test("A test failover works after the data path has restarted during a stalled upload")
     func stalledUpload() async throws {
         try await TwoSites.run { sites in
-            let guest = try await sites.guest(1, churnKBPerSecond: 500)
+            let guest = try await sites.guest(1, type: .linux, churnKBPerSecond: 500)
             try await guest.replicate(every: "1h")
             try await sites.link.limit(to: BitRate("1Mbit"))
             try await Task.sleep(for: .seconds(3))
@@ -159,7 +159,7 @@ struct SiteReplicaTests {
     func nodeFailure() async throws {
         try await TwoSites.run(dr: 2) { sites in
             let dr = sites.dr
-            let guest = try await sites.guest(1, churnKBPerSecond: 500)
+            let guest = try await sites.guest(1, type: .linux, churnKBPerSecond: 500)
             try await guest.replicate(every: "2s")
             let first = try #require(try await dr.status(of: guest.name)?.owner).rawValue
             let second = first == "n1" ? "n2" : "n1"

@@ -130,7 +130,7 @@ struct SiteReplicationTests {
     func operations() async throws {
         try await TwoSites.run { sites in
             let (hq, dr) = (sites.hq, sites.dr)
-            let guest = try await sites.guest(1, churnKBPerSecond: 2_000) { definition in
+            let guest = try await sites.guest(1, type: .linux, churnKBPerSecond: 2_000) { definition in
                 for index in definition.disks.indices { definition.disks[index].isThin = true }
             }
             try await hq.apus("replica add web1 --to dr --every 1h --bandwidth 1Mbit")
@@ -175,7 +175,7 @@ struct SiteReplicationTests {
             let mount = "cd /var/lib/apus && mount -t tmpfs -o size=32m small /var/lib/apus && cp -a . /var/lib/apus"
             try #require(await node.exec(["sh", "-c", mount]).isSuccess)
             try await hq.killReplicationSender()
-            let guest = try await sites.guest(1, churnKBPerSecond: 6_000) { $0.disks[2].byteCount = 20 << 20 }
+            let guest = try await sites.guest(1, type: .linux, churnKBPerSecond: 6_000) { $0.disks[2].byteCount = 20 << 20 }
             try await guest.replicate(every: "1h")
             func progress() async throws -> ReplicationProgress {
                 try #require(await hq.client().call(Endpoints.replicas).first?.progress)
@@ -247,7 +247,7 @@ struct SiteReplicationTests {
     func applicationConsistent() async throws {
         try await TwoSites.run { sites in
             let (hq, dr, node) = (sites.hq, sites.dr, try sites.hq.node("n1"))
-            let guest = try await sites.guest(1)
+            let guest = try await sites.guest(1, type: .linux)
             try await hq.apus("replica add web1 --to dr --every 1h --app-consistent")
             for _ in 0..<2 { try await hq.apus("replica sync web1") }
             #expect(try await dr.apus("replica points web1").contains("application-consistent"))
@@ -280,7 +280,7 @@ struct SiteReplicationTests {
         .enabled(if: FileManager.default.fileExists(atPath: "/dev/fuse"), "A TPM needs /dev/fuse."))
     func firmware() async throws {
         try await TwoSites.run { sites in
-            let guest = try await sites.guest(1, starts: false, firmware: .uefi) { $0.guest = .windows }
+            let guest = try await sites.guest(1, type: .linux, starts: false, firmware: .uefi) { $0.guest = .windows }
             let (name, tpmOffset) = (VirtualMachine.firmwareVariablesName, 528 << 10)
             try await guest.replicate(every: "1h")
             let initial = try await guest.content(of: name, at: sites.dr)

@@ -21,7 +21,8 @@ struct TwoServerTests {
             #expect(try await hq.apus("init").contains("Password"))
             #expect(try await hq.apus("init").contains("already set up"))
 
-            let guest = try await sites.guest(1, at: dr)
+            // After the failover, the minimal guest would append records before the test has read the replicated ones.
+            let guest = try await sites.guest(1, type: .linux, at: dr)
             let protection = try await dr.apus("cluster protection")
             #expect(protection.hasPrefix("OK: Single server without failover. 1 VM has no backup plan and no replica."))
             #expect(try await dr.client().clusterStatus().warnings == [])

@@ -39,7 +39,7 @@ struct SiteSoakTests {
     }
 
     private func soak(_ sites: TwoSites) async throws {
-        let guest = try await sites.guest(1, churnKBPerSecond: 400)
+        let guest = try await sites.guest(1, type: .linux, churnKBPerSecond: 400)
         try await guest.replicate(every: "30s")
         let gauges = try await gauges(for: guest)
         let batch = max(1, (Self.cycles + Self.sampleCount - 1) / Self.sampleCount)

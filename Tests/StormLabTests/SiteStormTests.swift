@@ -24,7 +24,7 @@ struct SiteStormTests {
     func storm() async throws {
         print("    To replay: make site-storm SEED=\(Self.seed) MINUTES=\(Self.minutes)")
         try await TwoSites.run(hq: 2, dr: 2) { sites in
-            let guest = try await sites.guest(1, churnKBPerSecond: 400)
+            let guest = try await sites.guest(1, type: .linux, churnKBPerSecond: 400)
             try await guest.replicate(every: "2s")
             // Each new owner and each restarted service freezes the guest in its first cycle.
             try await sites.hq.apus("replica add web1 --app-consistent")

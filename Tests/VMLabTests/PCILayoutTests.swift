@@ -39,7 +39,7 @@ struct PCILayoutTests {
 
     private func hotPlug(_ sites: TwoSites) async throws {
         for (number, firmware) in [(1, Firmware.bios), (2, .uefi)] {
-            let guest = try await sites.guest(number, firmware: firmware)
+            let guest = try await sites.guest(number, type: .linux, firmware: firmware)
             let console = GuestMachine(sites.hq.stage, number: number)
             func expectDevices(_ count: Int, on node: NodeName) async throws {
                 var found = ""

@@ -80,11 +80,19 @@ struct SiteGuest: Sendable {
 
     /// Verifies that a recovery point, by default the newest, is intact and consistent across both disks.
     ///
-    /// This runs a test failover and reads the copy's disks. The copy's guest has usually not booted by then, and can only append records.
+    /// This runs a test failover and reads the copy's disks. The copy's guest can append records, which `last` does not include.
     @discardableResult
     func verifyPoint(_ point: UUID? = nil, at site: TestSite) async throws -> JournalReport {
+        let copy = VMName(unchecked: "\(name)-test")
+        let consoles = site.lab.nodes.map { GuestConsole($0.folder(of: copy) + "/serial.log") }
+        // An earlier copy can have left its log.
+        for console in consoles { try? FileManager.default.removeItem(atPath: console.path) }
         try await site.apus("replica test \(name)" + (point.map { " --point \($0)" } ?? ""))
-        let journal = try await SiteJournal.read(VMName(unchecked: "\(name)-test"), at: site)
+        var journal = try await SiteJournal.read(copy, at: site)
+        // The guest prints this line before its first write.
+        if let line = consoles.map(\.text).joined().firstMatch(of: /JOURNAL starts at (\d+)\s/), let firstAppended = UInt64(line.1) {
+            journal.last = min(journal.last, firstAppended - 1)
+        }
         guard journal.good else {
             throw Unexpected("The recovery point of \(name) at \(site.name) (\(point?.uuidString ?? "newest")) is corrupt: \(journal)")
         }

@@ -71,17 +71,19 @@ struct TwoSites: Sendable {
     ///
     /// - Parameters:
     ///   - number: 1 to 9. The guest's address is 10.77.0.N.
+    ///   - type: The guest. UEFI and `churnKBPerSecond` require Linux.
     ///   - site: The default is `hq`.
     ///   - starts: Starts the VM and waits for its first writes.
-    ///   - firmware: Boots from the root disk with this firmware. The default boots the kernel directly, in half the CPU time.
+    ///   - firmware: Boots from the root disk with this firmware. The default boots the kernel directly.
     ///   - churnKBPerSecond: Adds the disk `load`, to which the guest writes incompressible data at this rate.
     ///   - customize: Changes the definition.
     func guest(
-        _ number: Int, at site: TestSite? = nil, starts: Bool = true, firmware: Firmware? = nil, churnKBPerSecond: Int? = nil,
-        customize: (inout VMDefinition) throws -> Void = { _ in }
+        _ number: Int, type: LabGuestType = .minimal, at site: TestSite? = nil, starts: Bool = true, firmware: Firmware? = nil,
+        churnKBPerSecond: Int? = nil, customize: (inout VMDefinition) throws -> Void = { _ in }
     ) async throws -> SiteGuest {
+        if type != .linux, firmware == .uefi || churnKBPerSecond != nil { throw Unexpected("This guest requires type: .linux.") }
         let site = site ?? hq
-        let system = try await site.lab.guest()
+        let tools = site.lab.tools
         var options = [SiteJournal.kernelOption]
         var disks = [
             VMDisk(name: "root", byteCount: firmware == nil ? 16 << 20 : 64 << 20), VMDisk(name: "data", byteCount: 16 << 20, isThin: true),
@@ -90,8 +92,8 @@ struct TwoSites: Sendable {
             options.append("apus.churn=/dev/vdc:\(churnKBPerSecond)")
             disks.append(VMDisk(name: "load", byteCount: 32 << 20))
         }
-        if firmware != nil { try await system.makeImage(at: site.node("n1").stateFolder + "/guest.img", options: options) }
-        let boot = if let firmware { firmware } else { try await system.directBoot(options: options) }
+        if firmware != nil { try await type.makeImage(at: site.node("n1").stateFolder + "/guest.img", options: options, tools: tools) }
+        let boot = if let firmware { firmware } else { try await type.directBoot(options: options, tools: tools) }
         var definition = VMDefinition(
             name: VMName(unchecked: "web\(number)"), id: UUID(), memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
             firmware: boot, disks: disks,
