@@ -72,7 +72,7 @@ extension ConsoleTests {
             "a file is restored from the page of its VM", .timeLimit(.minutes(10)),
             .enabled(if: access("/usr/bin/guestfish", X_OK) == 0, "Needs guestfish, which `make test-all` installs."))
         func files() async throws {
-            try await withPlan { stage, browser in
+            try await withPlan(guest: .linux) { stage, browser in
                 try await stage.open("machines/web1")
                 try await browser.click(.link, "Restore files")
                 try await browser.write("/syslinux.cfg", into: "Paths in the guest")
@@ -126,7 +126,7 @@ extension ConsoleTests {
 
         @Test("a backup is verified, and its repository is removed and added again", .timeLimit(.minutes(8)))
         func verificationAndRepositories() async throws {
-            try await withPlan(expecting: ["/repositories - Failed to load resource"]) { stage, browser in
+            try await withPlan(guest: .linux, expecting: ["/repositories - Failed to load resource"]) { stage, browser in
                 try await browser.click(.link, "Verify backup of web1")
                 try await browser.write("9", into: "Port")
                 try await browser.write("1", into: "Timeout")
@@ -158,11 +158,13 @@ extension ConsoleTests {
         }
 
         /// Runs `body` on the Backups page, with a plan that has backed up web1.
-        private func withPlan(expecting expected: [String] = [], _ body: (ConsoleStage, Browser) async throws -> Void) async throws {
+        private func withPlan(
+            guest: LabGuestType = .minimal, expecting expected: [String] = [], _ body: (ConsoleStage, Browser) async throws -> Void
+        ) async throws {
             try await story(expecting: expected) { stage, browser in
                 try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
                 defer { try? FileManager.default.removeItem(atPath: folder) }
-                try await stage.machine("web1")
+                try await stage.machine("web1", guest: guest)
                 do {
                     try await createAndEditPlan(stage, browser)
                     try await browser.click(.button, "Back up now")

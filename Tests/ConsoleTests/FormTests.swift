@@ -1,6 +1,7 @@
 import BrowserTesting
 import ClusterAPI
 import ClusterModel
+import Lab
 import NodeClient
 import Testing
 
@@ -58,7 +59,7 @@ extension ConsoleTests {
         @Test("the page of a VM shows the result of its readiness check", .timeLimit(.minutes(8)))
         func readiness() async throws {
             try await story { stage, browser in
-                try await stage.machine("web1")
+                try await stage.machine("web1", guest: .linux)
                 let address = try await stage.guestAddress(of: "web1")
                 try await stage.visit("machines/web1/policy")
                 try await browser.choose("A TCP port", from: "Ready when")

@@ -3,6 +3,7 @@ import ClusterAPI
 import ClusterModel
 import Crypto
 import Foundation
+import Lab
 import NodeClient
 import Testing
 
@@ -12,7 +13,7 @@ extension ConsoleTests {
         @Test("a machine is changed while it runs, cloned, deleted and restored", .timeLimit(.minutes(8)))
         func change() async throws {
             try await story { stage, browser in
-                try await stage.machine("app1")
+                try await stage.machine("app1", guest: .linux)
                 try await stage.visit("storage")
                 try await browser.click(.link, "Add image…")
                 try await browser.click(.radio, "File on n1")

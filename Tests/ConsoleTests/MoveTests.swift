@@ -2,6 +2,7 @@ import BrowserTesting
 import ClusterAPI
 import ClusterModel
 import Foundation
+import Lab
 import NodeClient
 import Testing
 
@@ -48,9 +49,10 @@ extension ConsoleTests {
         @Test("a move is predicted, watched and compared with the prediction", .timeLimit(.minutes(8)))
         func moveOne() async throws {
             try await story { stage, browser in
-                try await stage.machine("web1")
-                let other = try await stage.owner(of: "web1") == "n1" ? "n2" : "n1"
-                try await stage.visit("machines/web1")
+                // The migration of the minimal guest can end before the page shows its progress.
+                try await stage.machine("app2", guest: .linux)
+                let other = try await stage.owner(of: "app2") == "n1" ? "n2" : "n1"
+                try await stage.visit("machines/app2")
                 try await browser.click(.link, "Migrate…")
                 try await browser.click(.radio, other)
                 try await browser.picture("move, where to")
@@ -58,10 +60,11 @@ extension ConsoleTests {
                 try await browser.see("Expected downtime")
                 try await browser.wait(until: "something was measured", "document.querySelector('.chart path.under, .verdict')")
                 try await browser.picture("move, under way")
-                try await browser.see("web1 is running on \(other)")
+                try await browser.see("app2 is running on \(other)")
                 try await browser.see(row: "Downtime", "ms")
                 try await browser.picture("move, done")
-                #expect(try await stage.owner(of: "web1") == other)
+                #expect(try await stage.owner(of: "app2") == other)
+                try await stage.stop("app2")
             }
         }
 

@@ -1,4 +1,5 @@
 import BrowserTesting
+import Lab
 import Testing
 
 extension ConsoleTests {
@@ -21,7 +22,7 @@ extension ConsoleTests {
         @Test("every page, light, dark and on a phone: no barriers, nothing to scroll sideways", .timeLimit(.minutes(8)))
         func looks() async throws {
             try await story { stage, browser in
-                try await stage.machine("web1")
+                try await stage.machine("web1", guest: .linux)
                 try await stage.visit("")
                 for page in Page.all {
                     try await browser.look(.desk)

@@ -1,4 +1,5 @@
 import BrowserTesting
+import Lab
 import Testing
 
 extension ConsoleTests {
@@ -37,7 +38,7 @@ extension ConsoleTests {
                     try await browser.write(text, into: "Search or run a command")
                     try await browser.click(.option, result, within: .seconds(120))
                 }
-                try await stage.machine("web1")
+                try await stage.machine("web1", guest: .linux)
                 try await search("drain n1", select: "n1: Drain")
                 try await browser.wait(until: "the drain form is open", "location.hash === '#/nodes/n1/drain'")
                 try await search("stop web1", select: "web1: Shut down")

@@ -18,11 +18,13 @@ struct ConsoleStage: Sendable {
 
     static let user = UserName(unchecked: "anna")
     static let password = "wonderful day"
-    /// On `n1`, as the node sees it.
+    /// The image of the minimal guest on `n1`, as the node sees it.
     static let image = "/var/lib/apus/guest.img"
     private static let port = 7_061
     /// The last byte of the next VM's MAC address.
     private static let nextMACByte = Atomic<UInt8>(16)
+    /// The names of the VMs that were created with Linux.
+    private static let linuxVMs = Mutex<Set<VMName>>([])
 
     let lab: Lab
     let browser: Browser
@@ -57,10 +59,13 @@ struct ConsoleStage: Sendable {
 
     // MARK: What there is to be shown
 
-    /// A machine that runs.
-    func machine(_ name: String) async throws {
+    /// Creates a VM unless it exists, and starts it.
+    ///
+    /// - Parameter guest: With `.linux`, this replaces a VM that has the minimal guest, and waits for the boot.
+    func machine(_ name: String, guest: LabGuestType = .minimal) async throws {
         let client = try client("n1")
         let name = VMName(unchecked: name)
+        if guest == .linux, !Self.linuxVMs.withLock({ $0.contains(name) }) { try await purgeIfPresent(name) }
         if try await !client.machines().contains(where: { $0.machine.name == name }) {
             let number = Self.nextMACByte.add(1, ordering: .relaxed).oldValue
             let definition = VMDefinition(
@@ -68,11 +73,31 @@ struct ConsoleStage: Sendable {
                 disks: [VMDisk(name: "system", byteCount: 64 << 20)],
                 interfaces: [VMInterface(name: "lan", mac: try #require(MACAddress("52:54:00:00:01:\(hex(number))")), bridge: "br0")],
                 vnc: true)
-            _ = try await client.createMachine(CreateMachineRequest(definition: definition, image: Self.image))
+            let image = guest == .linux ? try await linuxImage() : Self.image
+            _ = try await client.createMachine(CreateMachineRequest(definition: definition, image: image))
+            if guest == .linux { Self.linuxVMs.withLock { _ = $0.insert(name) } }
         }
-        if try await client.machine(name).state == .stopped { _ = try await client.startMachine(name) }
+        let isStopped = try await client.machine(name).state == .stopped
+        if isStopped { _ = try await client.startMachine(name) }
         let runs = try await eventually(within: 60) { try await client.machine(name).state == .running }
         try #require(runs, "\(name) does not run.")
+        guard guest == .linux, isStopped else { return }
+        let host = try await node(owner(of: name.rawValue))
+        try await GuestConsole(host.folder(of: name) + "/serial.log").wait(for: "BOOTED", seconds: 120)
+    }
+
+    private func linuxImage() async throws -> String {
+        try await lab.guest().makeImage(at: node("n1").stateFolder + "/linux.img")
+        return "/var/lib/apus/linux.img"
+    }
+
+    private func purgeIfPresent(_ name: VMName) async throws {
+        let client = try client("n1")
+        guard let status = try await client.machines().first(where: { $0.machine.name == name }) else { return }
+        // An open page of the VM would report failed requests.
+        try await browser.open("about:blank")
+        if status.state != .stopped { try await stop(name.rawValue) }
+        try await client.call(Endpoints.purgeMachine, name)
     }
 
     /// Machines that run, and whose firmware finds nothing to boot: they ignore the power button.

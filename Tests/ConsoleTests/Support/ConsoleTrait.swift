@@ -37,7 +37,7 @@ struct ConsoleTrait: SuiteTrait, TestScoping {
         }
         try await lab.formCluster(of: Array(lab.nodes.prefix(2)), witness: .disk(lab.diskID(lun: 1)))
         try await lab.makeVolume()
-        try await lab.guest().makeImage(at: lab.node("n1").stateFolder + "/guest.img")
+        try await MinimalGuest.build(lab.tools).makeImage(at: lab.node("n1").stateFolder + "/guest.img")
         return lab
     }
 }
