@@ -51,18 +51,18 @@ import Testing
     @Test("Whoever asks a server that does not answer is told so in time, and all others at once", .timeLimit(.minutes(1)))
     func silence() async throws {
         let calls = FileCalls(about: "/mnt/dead")
-        let clock = ContinuousClock()
-        let given = Task { try await calls.run { sleep(5) } }
+        // The calls block until the test ends.
+        let gate = DispatchSemaphore(value: 0)
+        defer { for _ in 0..<3 { gate.signal() } }
+        let block: @Sendable () -> Void = { gate.wait() }
+        let given = Task { try await calls.run(within: .seconds(600), block) }
         given.cancel()
         #expect(try await calls.run { 7 } == 7)
-        let waiting = Task { try await calls.run { sleep(5) } }
-        let took = await clock.measure {
-            await #expect(throws: CancellationError.self) { try await given.value }
-            await #expect(throws: FileSilence.self) { try await calls.run(within: .milliseconds(200)) { sleep(5) } }
-            // It had more time, and waits for the same server.
-            await #expect(throws: FileSilence.self) { try await waiting.value }
-            await #expect(throws: FileSilence.self) { try await calls.run { 7 } }
-        }
-        #expect(took < .seconds(3))
+        let waiting = Task { try await calls.run(within: .seconds(600), block) }
+        await #expect(throws: CancellationError.self) { try await given.value }
+        await #expect(throws: FileSilence.self) { try await calls.run(within: .milliseconds(200), block) }
+        // Its own timeout exceeds the time limit of the test, but it waits for the same server.
+        await #expect(throws: FileSilence.self) { try await waiting.value }
+        await #expect(throws: FileSilence.self) { try await calls.run { 7 } }
     }
 }

@@ -8,13 +8,17 @@ struct SharedWorkTests {
     private final class Log: Sendable {
         let begun = Atomic(0)
         let cancelled = Atomic(0)
+        /// While this is set, the work does not finish.
+        let isHeld = Atomic(false)
     }
 
     /// Takes until it is cancelled, or some milliseconds.
     private static func work(_ log: Log, milliseconds: Int) -> @Sendable () async throws -> any Sendable {
         {
             let number = log.begun.add(1, ordering: .relaxed).newValue
-            do { try await Task.sleep(for: .milliseconds(milliseconds)) } catch {
+            do {
+                repeat { try await Task.sleep(for: .milliseconds(milliseconds)) } while log.isHeld.load(ordering: .relaxed)
+            } catch {
                 log.cancelled.add(1, ordering: .relaxed)
                 throw error
             }
@@ -25,13 +29,15 @@ struct SharedWorkTests {
     @Test("A waiter whose time is up leaves alone; the others get the result, and so does who asks later")
     func oneGivesUp() async throws {
         let (shared, log) = (SharedWork<String>(), Log())
-        let work = Self.work(log, milliseconds: 300)
+        log.isHeld.store(true, ordering: .relaxed)
+        let work = Self.work(log, milliseconds: 1)
         let hasty = Task { try await shared.value(of: "echo", work) }
         let patient = Task { try await shared.value(of: "echo", work) }
         while log.begun.load(ordering: .relaxed) == 0 { try await Task.sleep(for: .milliseconds(1)) }
         try await Task.sleep(for: .milliseconds(20))
         hasty.cancel()
         await #expect(throws: CancellationError.self) { try await hasty.value }
+        log.isHeld.store(false, ordering: .relaxed)
         #expect(try await patient.value as? Int == 1)
         #expect(try await shared.value(of: "echo", work) as? Int == 1)
         #expect(log.begun.load(ordering: .relaxed) == 1 && log.cancelled.load(ordering: .relaxed) == 0)
@@ -45,6 +51,7 @@ struct SharedWorkTests {
         only.cancel()
         await #expect(throws: CancellationError.self) { try await only.value }
         #expect(try await shared.value(of: "echo", Self.work(log, milliseconds: 1)) as? Int == 2)
+        while log.cancelled.load(ordering: .relaxed) == 0 { try await Task.sleep(for: .milliseconds(1)) }
         #expect(log.cancelled.load(ordering: .relaxed) == 1)
     }
 

@@ -49,12 +49,15 @@ struct ThreadExecutorTests {
         if !hasWatch { close(here) }
         let (times, tell) = AsyncStream<ContinuousClock.Instant>.makeStream()
         let start = ContinuousClock.now
-        executor.setAlarm(at: start + .milliseconds(20)) { Issue.record("the alarm that was replaced went off") }
-        executor.setAlarm(at: start + .milliseconds(60)) {
-            tell.yield(.now)
-            executor.setAlarm(at: start + .milliseconds(90)) {
+        // On the executor's thread, the first alarm cannot fire before it is replaced.
+        executor.run {
+            executor.setAlarm(at: start + .milliseconds(20)) { Issue.record("the alarm that was replaced went off") }
+            executor.setAlarm(at: start + .milliseconds(60)) {
                 tell.yield(.now)
-                tell.finish()
+                executor.setAlarm(at: start + .milliseconds(90)) {
+                    tell.yield(.now)
+                    tell.finish()
+                }
             }
         }
         var went: [ContinuousClock.Instant] = []

@@ -116,16 +116,16 @@ struct KernelDiskTests {
         let system = try system()
         defer { system.remove() }
         let transport = KernelTransport(system: system.path)
-        let reply = try await transport.execute(.reportLUNs(), on: .zero, within: .seconds(1))
+        let reply = try await transport.execute(.reportLUNs(), on: .zero, within: .seconds(30))
         #expect(try ReportedLUNs(parsing: reply.data).luns.map(\.number) == [3, 4])
         let second = try #require(LogicalUnitNumber(4))
         let before = try #require(transport.disk(second))
         let first = before.device == "/dev/sdd" ? "dm-1" : "sdd"
         try FileManager.default.removeItem(atPath: system.path + "/block/" + first)
-        _ = try await transport.execute(.reportLUNs(), on: .zero, within: .seconds(1))
+        _ = try await transport.execute(.reportLUNs(), on: .zero, within: .seconds(30))
         #expect(transport.disk(second)?.name == before.name)
         // A disk that is not there says so, as an array would.
-        let gone = try await transport.execute(.testUnitReady, on: try #require(LogicalUnitNumber(9)), within: .seconds(1))
+        let gone = try await transport.execute(.testUnitReady, on: try #require(LogicalUnitNumber(9)), within: .seconds(30))
         #expect(gone.sense?.isUnitGone == true)
     }
 
@@ -136,7 +136,7 @@ struct KernelDiskTests {
         let transport = KernelTransport(system: system.path)
         let lun = try #require(LogicalUnitNumber(3))
         try system.addDisk("sdb", at: "platform/host2/session1/target2:0:0/2:0:0:3", wwid: "naa.6001")
-        _ = try await transport.execute(.reportLUNs(), on: .zero, within: .seconds(1))
+        _ = try await transport.execute(.reportLUNs(), on: .zero, within: .seconds(30))
         #expect(transport.disk(lun)?.device == "/dev/sdb")
         try system.addMap("dm-1", id: "mpath-36001", called: "36001", over: ["sdb"])
         #expect(transport.disk(lun)?.device == "/dev/dm-1")
@@ -153,7 +153,7 @@ struct KernelDiskTests {
         defer { system.remove() }
         let transport = KernelTransport(system: system.path)
         let (joined, single) = (try #require(LogicalUnitNumber(3)), try #require(LogicalUnitNumber(4)))
-        _ = try await transport.execute(.reportLUNs(), on: .zero, within: .seconds(1))
+        _ = try await transport.execute(.reportLUNs(), on: .zero, within: .seconds(30))
         try system.removePath("sdb", from: "dm-1")
         try system.addDisk("sdb", at: "platform/host5/session3/target5:0:0/5:0:0:8", wwid: "naa.6008")
         #expect(transport.disk(joined)?.paths == ["/dev/sdc"])

@@ -12,9 +12,11 @@ struct UnitResetTests {
 
     /// - Parameter answers: Of each path, one after the other; the last one again and again. None for one that the kernel has given up.
     /// - Returns: The paths that were asked, in that order.
-    private static func run(_ answers: [String: [Int32]], closing: String? = nil) throws(SCSITransportError) -> [String] {
+    private static func run(
+        _ answers: [String: [Int32]], closing: String? = nil, timeout: Duration = .seconds(30)
+    ) throws(SCSITransportError) -> [String] {
         let state = Mutex((answers: answers, asked: [String]()))
-        var reset = UnitReset(disk, in: "/nothing", until: .now + .milliseconds(300))
+        var reset = UnitReset(disk, in: "/nothing", until: .now + timeout)
         reset.isOpen = { path in state.withLock { $0.answers[path] != nil } }
         reset.reset = { path in
             state.withLock { state in
@@ -43,11 +45,12 @@ struct UnitResetTests {
 
     @Test("A path that takes commands and refuses the reset, or no path at all, is no proof")
     func refused() {
-        let refusal = #expect(throws: SCSITransportError.self) { try Self.run(["/dev/sda": [0], "/dev/sdb": [-EIO]]) }
+        let timeout = Duration.milliseconds(300)
+        let refusal = #expect(throws: SCSITransportError.self) { try Self.run(["/dev/sda": [0], "/dev/sdb": [-EIO]], timeout: timeout) }
         #expect(refusal?.description.contains("/dev/sdb accepts commands but rejects the reset") == true)
-        #expect(throws: SCSITransportError.self) { try Self.run([:]) }
+        #expect(throws: SCSITransportError.self) { try Self.run([:], timeout: timeout) }
         // Some drivers answer with success for a device that is gone.
-        #expect(throws: SCSITransportError.self) { try Self.run(["/dev/sda": [0]], closing: "/dev/sda") }
+        #expect(throws: SCSITransportError.self) { try Self.run(["/dev/sda": [0]], closing: "/dev/sda", timeout: timeout) }
     }
 
     @Test("Calls that hang at one disk keep nobody else waiting", .timeLimit(.minutes(1)))

@@ -66,41 +66,41 @@ struct CallTests {
     @Test("A slow call holds up no other")
     func concurrent() async throws {
         try await RunningServer.with { server in
-            await server.node.take(.milliseconds(300))
-            let client = NodeClient(socketPath: server.socketPath)
-            let start = ContinuousClock.now
+            await server.node.holdNextCall()
+            let client = NodeClient(socketPath: server.socketPath).waiting(.seconds(600))
+            async let slow = client.machines()
+            try await server.node.waitForHeldCall()
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for _ in 0..<60 { group.addTask { _ = try await client.machines() } }
                 try await group.waitForAll()
             }
-            #expect(ContinuousClock.now - start < .seconds(9))
+            await server.node.releaseCall()
+            _ = try await slow
         }
     }
 
     @Test("A call that takes too long is given up at its deadline")
     func deadline() async throws {
         try await RunningServer.with { server in
-            await server.node.take(.seconds(20))
+            await server.node.holdNextCall()
             let client = NodeClient(socketPath: server.socketPath).waiting(.milliseconds(200))
-            let start = ContinuousClock.now
             let error = await #expect(throws: APIError.self) { try await client.machines() }
             #expect(error?.code == .timeout)
             #expect(error?.message.contains("200 ms") == true)
-            #expect(ContinuousClock.now - start < .seconds(5))
+            await server.node.releaseCall()
         }
     }
 
     @Test("A call that is cancelled ends at once")
     func cancellation() async throws {
         try await RunningServer.with { server in
-            await server.node.take(.seconds(20))
-            let client = NodeClient(socketPath: server.socketPath)
-            let start = ContinuousClock.now
+            await server.node.holdNextCall()
+            let client = NodeClient(socketPath: server.socketPath).waiting(.seconds(600))
             let call = Task { try await client.machines() }
-            try await Task.sleep(for: .milliseconds(100))
+            try await server.node.waitForHeldCall()
             call.cancel()
             await #expect(throws: APIError.self) { try await call.value }
-            #expect(ContinuousClock.now - start < .seconds(5))
+            await server.node.releaseCall()
         }
     }
 

@@ -164,15 +164,17 @@ struct ChannelTests {
     @Test("One who is gone without a word is noticed; one who answers pings stays")
     func silence() async throws {
         var limits = ServerLimits()
-        limits.ping = .milliseconds(100)
+        // The server disconnects after three intervals without a response. That must exceed a stall of the host.
+        limits.ping = .seconds(1)
         try await RunningServer.with(limits: limits) { server in
             let living = try await Self.client(server).openChannel(.serial, of: Samples.web)
-            try await Task.sleep(for: .seconds(1))
+            try await Task.sleep(for: .seconds(4))
             try await living.send([1])
             #expect(try await living.receive() == [1])
             #expect(try await !Self.channel(server).isClosed)
             await living.close()
         }
+        limits.ping = .milliseconds(100)
         try await RunningServer.with(limits: limits) { server in
             let silent = try await RawWebSocket(server.socketPath)
             #expect(try await Self.channel(server).waitForClose())

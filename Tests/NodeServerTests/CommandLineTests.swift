@@ -201,14 +201,27 @@ struct CommandLineTests {
         }
     }
 
+    /// Runs a command and sends it SIGINT while the node holds its first request.
+    private static func interruptFirstRequest(
+        of command: String, on server: RunningServer
+    ) async throws -> (status: Int32, output: String, errors: String) {
+        let trigger = server.folder + "/interrupt"
+        let wait = "until [ -e \(trigger) ]; do [ -d \(server.folder) ] || exit; sleep 0.05; done"
+        await server.node.holdNextCall()
+        async let run = CommandRun.shell("(\(wait); kill -INT $$; rm \(trigger)) & exec \(command)", socket: server.socketPath)
+        try await server.node.waitForHeldCall()
+        try Data().write(to: URL(filePath: trigger))
+        while FileManager.default.fileExists(atPath: trigger) { try await Task.sleep(for: .milliseconds(5)) }
+        // The command normally handles the signal during this pause. The result is the same if it does so later.
+        try await Task.sleep(for: .milliseconds(300))
+        await server.node.releaseCall()
+        return await run
+    }
+
     @Test("Ctrl-C while the node still takes the order cancels what it begins")
     func interruptEarly() async throws {
         try await RunningServer.with { server in
-            await server.node.take(.seconds(3))
-            async let run = CommandRun.shell("timeout --foreground -s INT 1 apus vm migrate web --to n2", socket: server.socketPath)
-            while await server.node.asked.isEmpty { try await Task.sleep(for: .milliseconds(5)) }
-            await server.node.take(.zero)
-            let (_, _, errors) = await run
+            let (_, _, errors) = try await Self.interruptFirstRequest(of: "apus vm migrate web --to n2", on: server)
             #expect(errors.hasSuffix("apus: The migration was cancelled; web runs on n1.\n"), "\(errors)")
             #expect(await server.node.asked.contains("DELETE /v1/machines/{name}/migration"))
         }
@@ -218,13 +231,8 @@ struct CommandLineTests {
     func interruptBackup() async throws {
         try await RunningServer.with { server in
             await server.node.holdBackups()
-            // Until then the node knows of no backup that it could end.
-            await server.node.take(.seconds(2))
-            async let run = CommandRun.shell(
-                "timeout --foreground --preserve-status -s INT 1 apus vm backup web /srv", socket: server.socketPath)
-            while await server.node.asked.isEmpty { try await Task.sleep(for: .milliseconds(5)) }
-            await server.node.take(.zero)
-            let (status, output, errors) = await run
+            // While the request is held, the node has no backup to cancel.
+            let (status, output, errors) = try await Self.interruptFirstRequest(of: "apus vm backup web /srv", on: server)
             #expect(status == 1 && output.isEmpty, "\(output)")
             let notice = "Canceling the backup. Press Ctrl-C again to exit without waiting."
             #expect(errors == "\(notice)\napus: The backup of web was ended by anna.\n")

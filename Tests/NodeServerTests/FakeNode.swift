@@ -45,6 +45,14 @@ actor FakeNode {
     }
     private var reportsProgress = false
     func take(_ delay: Duration, reportsProgress: Bool = false) { (self.delay, self.reportsProgress) = (delay, reportsProgress) }
+    private var holdsNextCall = false
+    private var isHoldingCall = false
+    /// Blocks the next call until ``releaseCall()``. Later calls are not affected.
+    func holdNextCall() { holdsNextCall = true }
+    func waitForHeldCall() async throws {
+        while !isHoldingCall { try await Task.sleep(for: .milliseconds(5)) }
+    }
+    func releaseCall() { (holdsNextCall, isHoldingCall) = (false, false) }
     /// Whether whoever follows events waits for more.
     private var holdsEvents = false
     func holdEvents() { holdsEvents = true }
@@ -125,6 +133,12 @@ actor FakeNode {
         asked.append(endpoint.description)
         if let body { bodies.append(body) }
         if reportsProgress { Job.current?.observe { JobProgress(completedBytes: UInt64(Date().timeIntervalSince1970)) } }
+        if holdsNextCall {
+            (holdsNextCall, isHoldingCall) = (false, true)
+            while isHoldingCall {
+                do { try await Task.sleep(for: .milliseconds(5)) } catch { throw APIError(.failed, "cancelled") }
+            }
+        }
         if delay > .zero {
             do { try await Task.sleep(for: delay) } catch { throw APIError(.failed, "cancelled") }
         }

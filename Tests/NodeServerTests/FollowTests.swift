@@ -73,10 +73,13 @@ struct FollowTests {
         let stream = try await RunningServer.with { server in
             try await NodeClient(socketPath: server.socketPath).followMigration(Samples.id)
         }
-        let start = ContinuousClock.now
-        let found = try? await Self.collect(stream)
-        #expect(found == nil || found == [Samples.migration])
-        #expect(ContinuousClock.now - start < .seconds(5))
+        do {
+            let found = try await Self.collect(stream)
+            #expect(found == [Samples.migration])
+        } catch let error as APIError {
+            // The server may close the connection, but the client must not run into its own timeout.
+            #expect(error.code != .timeout && !error.message.contains("stopped responding"), "\(error)")
+        }
     }
 
     /// Whoever orders something right after the end of a stream must not do it on the connection that ends with the stream: what changes

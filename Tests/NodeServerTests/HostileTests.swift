@@ -97,14 +97,14 @@ struct HostileTests {
     @Test("A client that says nothing, or sends its header byte by byte, is cut off")
     func slowHeader() async throws {
         var limits = ServerLimits()
-        limits.idle = .milliseconds(300)
+        // The regular client at the end has the same timeout, and must survive a stalled host.
+        limits.idle = .seconds(3)
         try await RunningServer.with(limits: limits) { server in
             let silent = try RawHTTP.Connection(server.socketPath)
             let header = try RawHTTP.Connection(server.socketPath)
             await header.send("GET /v1/no")
-            let start = ContinuousClock.now
-            while await header.send("d"), ContinuousClock.now - start < .seconds(10) { try await Task.sleep(for: .milliseconds(50)) }
-            #expect(ContinuousClock.now - start < .seconds(10))
+            // The request never completes, so the loop ends only when the server closes the connection.
+            while await header.send("d") { try await Task.sleep(for: .milliseconds(50)) }
             #expect(await header.readAll().isEmpty)
             #expect(await silent.readAll().isEmpty)
             #expect(try await NodeClient(socketPath: server.socketPath).nodes() == Samples.nodeStatuses)
@@ -117,10 +117,9 @@ struct HostileTests {
         limits.body = .milliseconds(300)
         try await RunningServer.with(limits: limits) { server in
             let body = try RawHTTP.Connection(server.socketPath)
-            await body.send("POST /v1/machines HTTP/1.1\r\nhost: x\r\ncontent-length: 1000\r\n\r\n")
-            let start = ContinuousClock.now
-            while await body.send("{"), ContinuousClock.now - start < .seconds(10) { try await Task.sleep(for: .milliseconds(50)) }
-            #expect(ContinuousClock.now - start < .seconds(10))
+            await body.send("POST /v1/machines HTTP/1.1\r\nhost: x\r\ncontent-length: 10000\r\n\r\n")
+            // The request never completes, so the loop ends only when the server closes the connection.
+            while await body.send("{") { try await Task.sleep(for: .milliseconds(50)) }
             #expect(await body.readAll().contains("408"))
             #expect(try await NodeClient(socketPath: server.socketPath).nodes() == Samples.nodeStatuses)
         }

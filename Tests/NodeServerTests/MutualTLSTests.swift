@@ -117,7 +117,7 @@ struct MutualTLSTests {
     @Test("Clients that never finish their handshake are dropped, and others do not wait for them")
     func stalledHandshake() async throws {
         var limits = ServerLimits()
-        limits.idle = .milliseconds(300)
+        limits.idle = .seconds(3)
         try await TestCertificates.with { certificates in
             try await RunningServer.with(identity: certificates.n1, limits: limits) { server in
                 let port = try #require(server.port)
@@ -128,7 +128,7 @@ struct MutualTLSTests {
                     s.send(b'\\x16\\x03\\x01')
                     print(len(s.recv(1)))
                     """
-                async let stalled = CommandRun.run("/usr/bin/timeout", ["5", "/usr/bin/python3", "-c", script])
+                async let stalled = CommandRun.run("/usr/bin/timeout", ["50", "/usr/bin/python3", "-c", script])
                 #expect(try await Self.client(port, as: certificates.n2).nodes() == Samples.nodeStatuses)
                 let (status, text) = await stalled
                 #expect(status == 0 || text.contains("ConnectionReset"), "\(text)")
@@ -136,17 +136,17 @@ struct MutualTLSTests {
         }
     }
 
-    @Test("A node that is not there is named with its address, soon")
+    @Test("A node that is not there is named with its address")
     func nobodyThere() async throws {
         try await TestCertificates.with { certificates in
-            let client = try NodeClient(address: "127.0.0.1", port: 1, node: Samples.n2, identity: certificates.n1)
-            let start = ContinuousClock.now
+            // The timeout exceeds the time limit of the test, so the client must not retry until it expires.
+            let client = try NodeClient(
+                address: "127.0.0.1", port: 1, node: Samples.n2, identity: certificates.n1, connectTimeout: .seconds(600))
             let error = await #expect(throws: APIError.self) { try await client.facts() }
             #expect(error?.code == .unreachable)
             #expect(
                 error?.message.contains("Node n2 at 127.0.0.1:1 does not respond: connection refused") == true,
                 "\(String(describing: error))")
-            #expect(ContinuousClock.now - start < .seconds(3))
         }
     }
 

@@ -13,10 +13,9 @@ struct ReaderTests {
         try await RunningServer.with { server in
             await server.node.holdEvents()
             await server.node.holdValidations(.goesOn)
-            let start = ContinuousClock.now
+            // The streams never end, so only the closed pipe can end the command.
             let run = await CommandRun.shell(line + "; echo ${PIPESTATUS[0]}", socket: server.socketPath)
             #expect(run.output.hasSuffix("141\n") && run.errors.isEmpty, "\(run)")
-            #expect(ContinuousClock.now - start < .seconds(10))
             // What was followed goes on.
             #expect(await !server.node.asked.contains { $0.hasPrefix("DELETE") })
         }

@@ -22,9 +22,6 @@ struct StopTests {
         case silent
     }
 
-    /// Well below the five seconds that NIOSSL and the limit for requests would take, and far more than it needs.
-    private static let limit = Duration.seconds(2)
-
     @Test("Open connections do not hold it up", arguments: Holder.allCases, [true, false])
     func stops(holder: Holder, isTLS: Bool) async throws {
         try await TestCertificates.with { certificates in
@@ -32,10 +29,15 @@ struct StopTests {
             defer { try? FileManager.default.removeItem(atPath: folder) }
             let (listening, report) = AsyncStream.makeStream(of: NodeServer.Listening.self)
             let node = FakeNode()
+            // These timeouts exceed the time limit of the test, so the server must close the connections itself.
+            var limits = ServerLimits()
+            limits.shutdown = .seconds(600)
+            limits.idle = .seconds(600)
+            limits.ping = .seconds(600)
             let server = NodeServer(
                 routes: node.routes, socketPath: folder + "/apusd.sock",
                 cluster: .init(address: "127.0.0.1", port: 0, identity: certificates.n1), version: "0.0.0-test",
-                logger: RunningServer.logger, onListening: { report.yield($0) })
+                limits: limits, logger: RunningServer.logger, onListening: { report.yield($0) })
             let group = ServiceGroup(
                 configuration: .init(services: [.init(service: server)], gracefulShutdownSignals: [], logger: RunningServer.logger))
             let running = Task { try await group.run() }
@@ -56,10 +58,12 @@ struct StopTests {
             case .viewer: channel = try await client.openChannel(.serial, of: Samples.web)
             case .silent: raw = isTLS ? nil : try RawHTTP.Connection(folder + "/apusd.sock")
             }
-            let start = ContinuousClock.now
             await group.triggerGracefulShutdown()
-            try await running.value
-            #expect(ContinuousClock.now - start < Self.limit)
+            try await withTaskCancellationHandler {
+                try await running.value
+            } onCancel: {
+                running.cancel()
+            }
             if let channel {
                 let ending = await #expect(throws: ChannelEnding.self) { _ = try await channel.receive() }
                 #expect(ending == .failed("The node service is stopping."))

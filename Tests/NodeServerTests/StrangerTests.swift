@@ -46,7 +46,8 @@ struct StrangerTests {
         try identity.showFree(free)
         try await RunningServer.with(shown: identity) { server in
             let port = try #require(server.port)
-            let client = NodeClient(address: "127.0.0.1", port: port, node: Samples.n1, fingerprint: free.fingerprint)
+            let client = NodeClient(
+                address: "127.0.0.1", port: port, node: Samples.n1, fingerprint: free.fingerprint, connectTimeout: .seconds(15))
             var bundle = try #require(Samples.bundle)
             bundle.image = Self.large
             let delivery = MembershipDelivery(session: Data([1]), bundle: bundle)
@@ -62,21 +63,21 @@ struct StrangerTests {
 
     @Test("Whoever tries passwords all the time keeps nobody else from signing in")
     func crowd() async throws {
-        let limits = SignInLimits()
+        // No attempt of the first network ends or times out within the time limit of the test.
+        let limits = SignInLimits(patience: .seconds(600))
         try await withThrowingTaskGroup(of: Void.self) { group in
             for number in 0..<20 {
                 group.addTask {
                     _ = try? await limits.run(for: .init(network: "192.0.2.7", user: "name\(number)")) {
                         () async throws(APIError) -> Int? in
-                        try? await Task.sleep(for: .seconds(30))
+                        try? await Task.sleep(for: .seconds(600))
                         return nil
                     }
                 }
             }
-            try await Task.sleep(for: .milliseconds(100))
-            let start = ContinuousClock.now
+            // The first attempt to return was rejected because the queue of its network is full.
+            _ = try await group.next()
             #expect(try await limits.run(for: .init(network: "192.0.2.8", user: "anna")) { () async throws(APIError) in 7 } == 7)
-            #expect(ContinuousClock.now - start < .seconds(2))
             group.cancelAll()
         }
     }
@@ -87,7 +88,7 @@ struct StrangerTests {
             #expect(try await browser.signIn("anna", "wrong").status == 403)
             #expect(try await browser.signIn("anna", "anna".reversed().map(String.init).joined()).status == 200)
             #expect(try await browser.ask("/v1/cluster/backup").status == 200)
-            for _ in 0..<100 where await browser.node.notes.count < 3 { try await Task.sleep(for: .milliseconds(20)) }
+            for _ in 0..<1_500 where await browser.node.notes.count < 3 { try await Task.sleep(for: .milliseconds(20)) }
             let notes = await browser.node.notes
             for part in ["sign-in as anna from 127.0.0.1 was rejected", "anna signed in", "downloaded by anna"] {
                 #expect(notes.contains { $0.contains(part) && $0.contains("127.0.0.1") }, "\(part): \(notes)")

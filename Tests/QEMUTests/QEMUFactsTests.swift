@@ -31,11 +31,8 @@ struct QEMUFactsTests {
     @Test("A guest that computes wrongly, and one that never ends, are told apart from success")
     func deadline() async throws {
         // A deadline that nothing can keep: the run is killed and says so.
-        let clock = ContinuousClock()
-        let start = clock.now
         let run = try await AccelerationProbe.execute("tcg", program: "/usr/bin/qemu-system-x86_64", user: nil, deadline: .milliseconds(1))
         #expect(run.wasKilled && run.exitCode == nil)
-        #expect(clock.now - start < .seconds(5))
         await #expect(throws: QEMUFactsError.self) {
             try await AccelerationProbe.execute("tcg", program: "/usr/bin/no-such-qemu", user: nil, deadline: .seconds(5))
         }

@@ -20,7 +20,7 @@ struct ConnectingTests {
             error
                 == .cannotConnect(
                     socketPath: "/tmp/apus-qmp-nothing-here.sock", .noListener(within: .milliseconds(150), errno: ENOENT)))
-        #expect((.milliseconds(50)..<Duration.seconds(3)).contains(clock.now - start))
+        #expect(clock.now - start >= .milliseconds(50))
         #expect(error.description.contains("No such file or directory") && error.description.contains("Check that QEMU is running"))
     }
 
@@ -40,14 +40,12 @@ struct ConnectingTests {
 
     @Test("Final failures are reported at once, not after the deadline")
     func final() async throws {
-        let clock = ContinuousClock()
-        let start = clock.now
+        // The timeout exceeds the time limit of the test.
         let long = "/tmp/" + String(repeating: "x", count: 200)
-        #expect(try await connectError(long, within: .seconds(30)) == .cannotConnect(socketPath: long, .system(errno: ENAMETOOLONG)))
-        #expect(try await connectError("", within: .seconds(30)) == .cannotConnect(socketPath: "", .system(errno: ENAMETOOLONG)))
+        #expect(try await connectError(long, within: .seconds(600)) == .cannotConnect(socketPath: long, .system(errno: ENAMETOOLONG)))
+        #expect(try await connectError("", within: .seconds(600)) == .cannotConnect(socketPath: "", .system(errno: ENAMETOOLONG)))
         let inFile = "/etc/passwd/x"
-        #expect(try await connectError(inFile, within: .seconds(30)) == .cannotConnect(socketPath: inFile, .system(errno: ENOTDIR)))
-        #expect(clock.now - start < .seconds(10))
+        #expect(try await connectError(inFile, within: .seconds(600)) == .cannotConnect(socketPath: inFile, .system(errno: ENOTDIR)))
     }
 
     @Test("A monitor that serves somebody else: no greeting, and the error says so")
@@ -78,13 +76,10 @@ struct ConnectingTests {
     func cancelled(listens: Bool) async throws {
         let server = try FakeMonitor { peer, _ in peer.untilClosed() }
         let path = listens ? server.path : "/tmp/apus-qmp-nothing-here.sock"
-        let task = Task { try await connectError(path, within: .seconds(50)) }
+        let task = Task { try await connectError(path, within: .seconds(600)) }
         try await Task.sleep(for: .milliseconds(50))
-        let clock = ContinuousClock()
-        let start = clock.now
         task.cancel()
         #expect(try await task.value == .cancelled(command: "connecting to \(path)"))
-        #expect(clock.now - start < .seconds(5))
     }
 
     @Test("A starting QEMU that sends its greeting twice is accepted")

@@ -20,7 +20,7 @@ struct GuestAgentTests {
         }
     }
 
-    private func shutDown(_ server: FakeMonitor) async -> Bool { await GuestAgent.shutDown(at: server.path, within: .seconds(2)) }
+    private func shutDown(_ server: FakeMonitor) async -> Bool { await GuestAgent.shutDown(at: server.path, within: .seconds(30)) }
 
     @Test(
         "An agent that answers shuts its guest down; what was left unread before does not confuse",
@@ -42,9 +42,8 @@ struct GuestAgentTests {
             while !much.isEmpty { try peer.send(much) }
             peer.untilClosed()
         }
-        let began = ContinuousClock.now
-        #expect(await !shutDown(server))
-        #expect(ContinuousClock.now - began < .seconds(5))
+        // The peer never closes the connection, so only the timeout can end the call.
+        #expect(await !GuestAgent.shutDown(at: server.path, within: .milliseconds(500)))
     }
 
     /// The answer to a freeze that came too late must not pass for that to the thaw.

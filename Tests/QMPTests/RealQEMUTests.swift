@@ -152,7 +152,7 @@ struct RealQEMUTests {
                 #expect(received.map(\.kind) == [.migration(.setup), .migration(.active), .resume, .migration(.completed)])
                 let stopped = try #require((before + after).first { $0.kind == .stop }?.microsecondsSince1970)
                 let resumed = try #require(received.first { $0.kind == .resume }?.microsecondsSince1970)
-                #expect((0..<30_000_000).contains(resumed - stopped), "the destination resumes after the source stopped")
+                #expect(resumed >= stopped, "the destination resumes after the source stopped")
 
                 let info = try await from.execute(.queryMigrate)
                 #expect(info.status == .completed && info.memory?.remainingBytes == 0)

@@ -52,12 +52,12 @@ extension TwoNodeTests {
             try stage.signal(holder, SIGSTOP, "apusd")
             let start = ContinuousClock.now
             var isQuorate = true
-            while isQuorate, ContinuousClock.now - start < .seconds(10) {
+            while isQuorate, ContinuousClock.now - start < .seconds(ClusterStage.patience) {
                 let tool = try await stage.node(holder).exec(["corosync-quorumtool", "-s"])
                 isQuorate = tool.output.contains(/Quorate: +Yes/)
                 try await Task.sleep(for: .milliseconds(100))
             }
-            #expect(!isQuorate, "the witness still counts 10 s after its last poll")
+            #expect(!isQuorate, "The witness vote did not expire after the last poll.")
             Timetable.note("no quorum any more", after: ContinuousClock.now - start)
             try stage.signal(holder, SIGCONT, "apusd")
             try await stage.wait(open: [holder], "it goes on")

@@ -50,6 +50,7 @@ extension ValidationLab {
 
         @Test("Ctrl-C ends a run early, keeps its report, and nothing is left open") func interrupt() async throws {
             let stage = try ValidationStage.get()
+            let expiredBefore = try expiredResourceCount()
             let before = try (stage.openSockets(of: Self.n1), stage.openSockets(of: Self.n2))
             let token = try await stage.client(of: Self.n2).call(Endpoints.makeToken, body: TokenRequest()).token
             let folder = (stage.lab.tools.apusd as NSString).deletingLastPathComponent
@@ -75,8 +76,14 @@ extension ValidationLab {
             #expect(process.terminationStatus == 2, "\(text)\(said)")
             #expect(said.contains("Canceling the validation") && text.contains("the validation was canceled"), "\(text)\(said)")
             #expect(text.contains("The report is saved on n1"))
-            // Given back by the run, not expired, which takes 20 s.
-            try await expectSockets(before.0, before.1, within: 12)
+            try await expectSockets(before.0, before.1)
+            #expect(try expiredResourceCount() == expiredBefore, "The run must release its resources before they expire.")
+        }
+
+        private func expiredResourceCount() throws -> Int {
+            let stage = try ValidationStage.get()
+            let logs = try [Self.n1, Self.n2].map { try String(contentsOfFile: stage.node($0).serviceLog, encoding: .utf8) }
+            return logs.joined().ranges(of: "releasing an expired test resource").count
         }
 
         @Test("A node that does not answer is a failed test, not a failed run") func silence() async throws {
@@ -153,10 +160,10 @@ extension ValidationLab {
         }
 
         /// Nothing more is open than before, at the latest once what probes hold has expired by itself.
-        private func expectSockets(_ first: Set<String>, _ second: Set<String>, within seconds: Double = 60) async throws {
+        private func expectSockets(_ first: Set<String>, _ second: Set<String>) async throws {
             let stage = try ValidationStage.get()
             var left: Set<String> = []
-            let isClosed = try await eventually(within: seconds) {
+            let isClosed = try await eventually(within: 60) {
                 left = try stage.openSockets(of: Self.n1).subtracting(first).union(stage.openSockets(of: Self.n2).subtracting(second))
                 return left.isEmpty
             }

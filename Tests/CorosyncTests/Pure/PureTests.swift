@@ -46,30 +46,28 @@ struct PureTests {
         #expect(outlet.failure == .readerTooSlow(waitingEvents: 1))
     }
 
-    @Test("A call that does not return keeps its caller no longer than the deadline, and cancellation ends the wait at once")
+    @Test("The deadline or a cancellation ends the wait for a call that does not return", .timeLimit(.minutes(1)))
     func deadline() async throws {
-        let began = ContinuousClock.now
+        let (gate, release) = AsyncStream.makeStream(of: Void.self)
+        defer { release.finish() }
         await #expect(throws: CorosyncError.noAnswer(call: "hang", after: .milliseconds(100))) {
             try await withDeadline("hang", .milliseconds(100)) { _ throws(CorosyncError) in
                 // Stands for a call that blocks and knows no cancellation.
                 await withCheckedContinuation { (later: CheckedContinuation<Void, Never>) in
                     Task.detached {
-                        try? await Task.sleep(for: .seconds(20))
+                        for await _ in gate {}
                         later.resume()
                     }
                 }
             }
         }
-        // Far from both ends: a busy machine takes its time, too.
-        #expect(ContinuousClock.now - began < .seconds(15))
         let task = Task {
-            try await withDeadline("wait", .seconds(30)) { _ throws(CorosyncError) in
-                do { try await Task.sleep(for: .seconds(30)) } catch { throw .cancelled(call: "inner") }
+            try await withDeadline("wait", .seconds(600)) { _ throws(CorosyncError) in
+                do { try await Task.sleep(for: .seconds(600)) } catch { throw .cancelled(call: "inner") }
             }
         }
         task.cancel()
-        await #expect(throws: CorosyncError.self) { try await task.value }
-        #expect(ContinuousClock.now - began < .seconds(25))
+        await #expect(throws: CorosyncError.cancelled(call: "wait")) { try await task.value }
     }
 
     /// Its sockets are abstract, and listed for the network namespace of whoever asks.

@@ -72,7 +72,8 @@ struct CreationTests {
             }
             // They show the cluster's certificates now: mutual TLS works, by name.
             let client = try NodeClient(
-                address: nodes[1].address, port: await nodes[1].port, node: nodes[1].name, identity: nodes[0].folder.identity)
+                address: nodes[1].address, port: await nodes[1].port, node: nodes[1].name, identity: nodes[0].folder.identity,
+                connectTimeout: .seconds(15))
             let answer = await #expect(throws: APIError.self) { try await client.facts() }
             #expect(answer?.code == .refused, "it was let in, and the test's node plays no facts: \(String(describing: answer))")
             await client.close()

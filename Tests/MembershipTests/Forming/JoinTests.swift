@@ -82,7 +82,8 @@ struct JoinTests {
         try await TestNodes.with(["n2"]) { nodes in
             let token = try NodeToken(try await nodes[0].token())
             let client = NodeClient(
-                address: token.address, port: Int(token.port), node: nodes[0].name, fingerprint: token.fingerprint)
+                address: token.address, port: Int(token.port), node: nodes[0].name, fingerprint: token.fingerprint,
+                connectTimeout: .seconds(15))
             let calls: [(String, @Sendable () async throws -> Void)] = [
                 ("nodes", { _ = try await client.nodes() }), ("facts", { _ = try await client.facts() }),
                 ("disks", { _ = try await client.disks() }),

@@ -28,9 +28,10 @@ struct DiskErrandTests {
             try await errands.run("quick", waiting: .seconds(20)) { try await quick.work() }
         }
         #expect(slow.begun == 1 && quick.begun == 3)
-        // Those before have waited long enough for it.
-        let (first, second) = (try await wait(at: slow, errands, "other"), try await wait(at: slow, errands, "other"))
-        #expect(first >= .milliseconds(500) && second < first)
+        let first = try await wait(at: slow, errands, "other")
+        #expect(first >= .milliseconds(500))
+        // The timeout has expired for later callers too. If each got a new timeout, this loop would reach the time limit of the test.
+        while try await wait(at: slow, errands, "other") >= .milliseconds(500) {}
         async let joined: Void = errands.run("slow", waiting: .seconds(20)) { try await slow.work() }
         // It has joined by then.
         try await Task.sleep(for: .milliseconds(300))

@@ -53,12 +53,9 @@ struct LogicalUnitTests {
         let target = MemoryTarget([1: MemoryTarget.disk()])
         let disk = try await Self.disk(target, limit: .milliseconds(300))
         target.inject(.answers([SCSIReply](repeating: SCSIReply(status: .busy), count: 10_000)))
-        let taken = await ContinuousClock().measure {
-            let error = await #expect(throws: SharedDiskError.self) { try await disk.synchronize() }
-            #expect(error?.description.contains("BUSY") == true)
-        }
-        // Generous, because all tests share the machine; without a limit it would take 40 minutes.
-        #expect(taken < .seconds(30))
+        // Without the command timeout, the retries would take 40 minutes and exceed the time limit of the test.
+        let error = await #expect(throws: SharedDiskError.self) { try await disk.synchronize() }
+        #expect(error?.description.contains("BUSY") == true)
     }
 
     @Test("Without forced unit access a durable write is followed by a synchronisation")

@@ -7,7 +7,9 @@ import SCSI
 import SharedDisks
 import Testing
 
-/// Real tgt, several nodes as sessions of one process: who gets the witness, who keeps it, and how fast it changes hands.
+/// Real tgt, several nodes as sessions of one process: who gets the witness and who keeps it.
+///
+/// `WitnessArbitrationTests` checks the timing with a simulated clock.
 @Suite("Nodes at one witness", .serialized, .timeLimit(.minutes(5)))
 struct WitnessArbiterTests {
     /// A node of the test: its arbitration, running.
@@ -54,17 +56,15 @@ struct WitnessArbiterTests {
         return vote.isYes && vote.ringSequence == ring.sequence && vote.validUntil > .now
     }
 
-    @discardableResult
-    private func wait(_ limit: Duration, _ what: String, _ condition: () async -> Bool) async throws -> Duration {
-        let began = ContinuousClock.now
+    private func wait(_ what: String, _ condition: () async -> Bool) async throws {
+        let deadline = ContinuousClock.now + .seconds(60)
         while await !condition() {
-            guard ContinuousClock.now - began < limit else {
-                Issue.record("not within \(limit): \(what)")
-                return limit
+            guard ContinuousClock.now < deadline else {
+                Issue.record("Timed out after 60 s: \(what)")
+                return
             }
             try await Task.sleep(for: .milliseconds(10))
         }
-        return .now - began
     }
 
     @Test("The holder renews its vote while other work occupies all shared threads")
@@ -73,7 +73,7 @@ struct WitnessArbiterTests {
             try await prepare(san)
             let (holder, alone) = (try node(1, of: 1, san), ring(1, 1))
             await holder.disk.ringChanged(alone)
-            try await wait(.seconds(20), "the node votes") { counts(holder, alone) }
+            try await wait("the node votes") { counts(holder, alone) }
             let renewed = ContinuousClock.now + ArbitrationTimings().lease + .seconds(1)
             let (arbiter, deadline) = (holder.disk, renewed + .seconds(10))
             let wasRenewed = await withTaskGroup(of: Bool.self) { group in
@@ -101,19 +101,18 @@ struct WitnessArbiterTests {
             let (lower, higher) = (try node(1, of: 2, san), try node(2, of: 2, san))
             let together = ring(1, 1, 2)
             for node in [lower, higher] { await node.disk.ringChanged(together) }
-            try await wait(.seconds(8), "both vote") { counts(lower, together) && counts(higher, together) }
+            try await wait("both vote") { counts(lower, together) && counts(higher, together) }
             // The lower one as a rule; on a slow machine it may have been the later one.
             let (one, two) = await lower.disk.isHolder ? (lower, higher) : (higher, lower)
             #expect(await one.disk.isHolder)
             #expect(await !two.disk.isHolder)
             #expect(await two.disk.holder == one.disk.node)
 
-            // The link between the nodes is cut: both tie, the holder goes on at once, the other one never votes.
+            // The link between the nodes is cut: both tie, the holder keeps voting, the other one never votes.
             let (left, right) = (ring(2, one.disk.node.rawValue), ring(2, two.disk.node.rawValue))
             await one.disk.ringChanged(left)
             await two.disk.ringChanged(right)
-            let kept = try await wait(.seconds(1), "the holder goes on") { counts(one, left) }
-            #expect(kept < .milliseconds(500))
+            try await wait("the holder goes on") { counts(one, left) }
             for _ in 0..<80 {
                 try await Task.sleep(for: .milliseconds(100))
                 #expect(!counts(two, right))
@@ -124,9 +123,7 @@ struct WitnessArbiterTests {
             let content = WitnessContent(position: ReplicaPosition(lastIndex: 7), committed: 7, payload: [1, 2, 3])
             try await one.disk.writeConfiguration(content)
             await one.stop()
-            let taken = try await wait(.seconds(6), "the other one takes it") { counts(two, right) }
-            // Silence of four seconds since the last heartbeat that the other one saw, and what the rounds add.
-            #expect(taken < .milliseconds(4_800), "\(taken)")
+            try await wait("the other one takes it") { counts(two, right) }
             #expect(try await two.disk.readConfiguration().content == content)
             await two.stop()
         }
@@ -139,10 +136,10 @@ struct WitnessArbiterTests {
             let (one, two) = (try node(1, of: 2, san), try node(2, of: 2, san))
             let together = ring(1, 1, 2)
             for node in [one, two] { await node.disk.ringChanged(together) }
-            try await wait(.seconds(8), "both vote") { counts(one, together) && counts(two, together) }
+            try await wait("both vote") { counts(one, together) && counts(two, together) }
             let (holder, other) = await one.disk.isHolder ? (one, two) : (two, one)
             let before = try await holder.disk.heartbeat(of: other.disk.node)
-            try await wait(.seconds(3), "it lives") { (try? await holder.disk.heartbeat(of: other.disk.node)) != before }
+            try await wait("it lives") { (try? await holder.disk.heartbeat(of: other.disk.node)) != before }
             await #expect(throws: WitnessDiskError.self) { try await other.disk.expel(holder.disk.node) }
 
             await other.stop()
@@ -170,18 +167,18 @@ struct WitnessArbiterTests {
             let (one, two) = (try node(1, of: 2, san), try node(2, of: 2, san))
             let together = ring(1, 1, 2)
             for node in [one, two] { await node.disk.ringChanged(together) }
-            try await wait(.seconds(5), "both vote") { counts(one, together) && counts(two, together) }
+            try await wait("both vote") { counts(one, together) && counts(two, together) }
             await one.stop()
             let again = try node(1, of: 2, san, epoch: 2)
             await again.disk.ringChanged(together)
-            try await wait(.seconds(3), "it holds the witness again") { await again.disk.isHolder }
-            try await wait(.seconds(2), "both vote again") { counts(again, together) && counts(two, together) }
+            try await wait("it holds the witness again") { await again.disk.isHolder }
+            try await wait("both vote again") { counts(again, together) && counts(two, together) }
             let (left, right) = (ring(2, 1), ring(2, 2))
             await again.disk.ringChanged(left)
             await two.disk.ringChanged(right)
-            try await wait(.seconds(1), "the holder goes on") { counts(again, left) }
+            try await wait("the holder goes on") { counts(again, left) }
             try await san.restartTarget()
-            try await wait(.seconds(6), "the holder has restored its reservation") { await again.disk.isHolder }
+            try await wait("the holder has restored its reservation") { await again.disk.isHolder }
             for _ in 0..<60 {
                 #expect(!counts(two, right))
                 try await Task.sleep(for: .milliseconds(100))
@@ -200,14 +197,14 @@ struct WitnessArbiterTests {
             let nodes = try (1...3 as ClosedRange<UInt16>).map { try node($0, of: 3, san) }
             let together = ring(1, 1, 2, 3)
             for node in nodes { await node.disk.ringChanged(together) }
-            try await wait(.seconds(5), "all vote") { nodes.allSatisfy { counts($0, together) } }
+            try await wait("all vote") { nodes.allSatisfy { counts($0, together) } }
             var holders = 0
             for node in nodes { holders += await node.disk.isHolder ? 1 : 0 }
             #expect(holders == 1)
             let (left, right) = (ring(2, 1), ring(2, 2, 3))
             await nodes[0].disk.ringChanged(left)
             for node in nodes.dropFirst() { await node.disk.ringChanged(right) }
-            try await wait(.seconds(10), "the larger part has it") { counts(nodes[1], right) && counts(nodes[2], right) }
+            try await wait("the larger part has it") { counts(nodes[1], right) && counts(nodes[2], right) }
             #expect(!counts(nodes[0], left))
             #expect(await !nodes[0].disk.isHolder)
             for node in nodes { await node.stop() }
