@@ -177,7 +177,7 @@ extension ChangeTests {
                 let isWhole = try await eventually(within: 150, every: 500) {
                     await machine.seen(from: Self.n1).map { $0.state == .running && $0.machine.origin == nil } == true
                 }
-                if !isWhole { throw Unexpected(await machine.story()) }
+                if !isWhole { throw MissedDeadline(await machine.story()) }
                 server.hang(true)
                 try await machine.awaitRecords(beyond: written)
                 try await stage.powerOn([Self.n2])

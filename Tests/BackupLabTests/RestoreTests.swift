@@ -4,6 +4,7 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -11,7 +12,7 @@ import Testing
 /// A cluster burns down, and other hosts get its machines from a backup.
 ///
 /// Goal: what a guest has written is there again, and never do two clusters write to one disk.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct RestoreTests {
     private static let web = VMName(unchecked: "web")
     private static let late = VMName(unchecked: "late")

@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
+import LabTesting
 import NodeClient
 import Synchronization
 import Testing
@@ -111,7 +112,7 @@ final class ClusterStage: Sendable {
         } while ContinuousClock.now - start < .seconds(patience)
         let list = (nodes ?? self.nodes).map { "\($0): \(seen[$0].map(Self.line) ?? "no answer")" }.joined(separator: "; ")
         let words = (nodes ?? self.nodes).map { "\($0): \(lastWords(of: $0))" }.joined(separator: "\n")
-        return try #require(nil as [NodeName: ClusterStatusReport]?, "After \(patience) s not yet: \(what). \(list)\n\(words)")
+        throw MissedDeadline("Waited \(patience) s until \(what). \(list)\n\(words)")
     }
 
     /// What a node logged last of its group and of the configuration. A log that cannot be read must not hide what it is asked for.

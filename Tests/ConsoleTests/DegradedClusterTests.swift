@@ -5,10 +5,11 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 /// The protection report and the fencing forms. The faults need a lab of their own.
-@Suite(.enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct DegradedClusterTests {
     @Test("The console shows a standby node without storage, and a VM on an isolated node", .timeLimit(.minutes(12)))
     func degradation() async throws {

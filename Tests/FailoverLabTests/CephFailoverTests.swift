@@ -4,12 +4,13 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// Goal: a VM on Ceph migrates and fails over without losing an acknowledged write, and the fenced node can write again.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct CephFailoverTests {
     @Test("A VM on Ceph migrates, fails over and returns to the fenced node", .timeLimit(.minutes(10)))
     func migrationAndFailover() async throws {

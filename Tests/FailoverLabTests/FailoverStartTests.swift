@@ -31,7 +31,7 @@ extension FailoverTests {
         #expect(waiting.state != .crashed && waiting.note?.contains("The VM cannot be started: ") == true, "\(waiting)")
         try await setBridge(n1, isThere: true, in: machine.stage)
         let runs = try await eventually(within: 30, every: 100) { await machine.seen(from: n1)?.state == .running }
-        if !runs { throw Unexpected(await machine.story()) }
+        if !runs { throw MissedDeadline(await machine.story()) }
         #expect(try await machine.settle().node == n1)
 
         // It does not come back: another node has the machine.
@@ -40,7 +40,7 @@ extension FailoverTests {
         kill(second, SIGKILL)
         let leaves = try await eventually(within: 60) { try !machine.processes(on: n2).isEmpty }
         try await setBridge(n1, isThere: true, in: machine.stage)
-        if !leaves { throw Unexpected(await machine.story()) }
+        if !leaves { throw MissedDeadline(await machine.story()) }
         #expect(try await machine.settle().node == n2)
         let journal = try await machine.journal()
         #expect(journal.good, "\(journal)")
@@ -62,16 +62,16 @@ extension FailoverTests {
             for other in silent where await other.seen(from: ClusterStage.n2)?.state != .unknown { return false }
             return true
         }
-        if !areTold { throw Unexpected(await silent[0].story()) }
+        if !areTold { throw MissedDeadline(await silent[0].story()) }
         let process = try #require(try machine.processes(on: n1).first)
         kill(process, SIGKILL)
         // Each is waited for 5 s, so one after the other would take 20 s.
         let isBack = try await eventually(within: 15, every: 50) { try machine.processes(on: n1).contains { $0 != process } }
-        if !isBack { throw Unexpected(await machine.story()) }
+        if !isBack { throw MissedDeadline(await machine.story()) }
         for process in stopped { kill(process, SIGCONT) }
         for other in silent {
             let answers = try await eventually(within: 60) { await other.seen(from: n1)?.state == .running }
-            if !answers { throw Unexpected(await other.story()) }
+            if !answers { throw MissedDeadline(await other.story()) }
             try await other.delete()
         }
     }

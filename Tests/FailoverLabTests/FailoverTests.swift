@@ -4,6 +4,7 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -11,7 +12,7 @@ import Testing
 /// Machines whose node is gone, hangs, or is to be free for work.
 ///
 /// Goal: they run elsewhere soon, and never two nodes write to one disk: the guest's journal, which every story ends with, would show it.
-@Suite(.serialized, .machinesWithDirectBoot, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .machinesWithDirectBoot, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct FailoverTests {
     /// Seconds are usual. Where three clusters share two processors, nodes may lose each other and join again meanwhile.
     private static let untilStarted = 60.0
@@ -37,7 +38,7 @@ struct FailoverTests {
         let runs = try await eventually(within: Self.untilStarted) {
             try !Set(machine.processes(on: ClusterStage.n1)).subtracting(left).isEmpty
         }
-        if !runs { throw Unexpected(await machine.story()) }
+        if !runs { throw MissedDeadline(await machine.story()) }
         try await machine.stage.node(ClusterStage.n2).powerOn()
         try await machine.stage.settle()
         #expect(try await machine.settle().node == ClusterStage.n1)
@@ -168,7 +169,7 @@ struct FailoverTests {
         let hasMoved = try await eventually(within: 60, every: 200) {
             try !machine.processes(on: holder).isEmpty && machine.processes(on: blind).isEmpty
         }
-        if !hasMoved { throw Unexpected(await machine.story()) }
+        if !hasMoved { throw MissedDeadline(await machine.story()) }
         let before = try await machine.journal().last
         try await machine.awaitJournal(beyond: before)
         let bootsThere = try machine.bootCount(on: holder)
@@ -192,7 +193,7 @@ struct FailoverTests {
             try !machine.processes(on: ClusterStage.n1).isEmpty && machine.processes(on: ClusterStage.n2).isEmpty
         }
         try await node.restore(.machine)
-        if !hasMoved { throw Unexpected(await machine.story()) }
+        if !hasMoved { throw MissedDeadline(await machine.story()) }
         #expect(try machine.bootCount(on: ClusterStage.n1) == 0, "its guest was booted anew")
         #expect(try await machine.settle().node == ClusterStage.n1)
         try await checkJournal(machine)

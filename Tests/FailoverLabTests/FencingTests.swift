@@ -4,12 +4,13 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// Where the reservations of the volumes prove nothing.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct FencingTests {
     private static let (n1, n2, n3) = (ClusterStage.n1, ClusterStage.n2, NodeName(unchecked: "n3"))
 
@@ -70,7 +71,7 @@ struct FencingTests {
         }
         #expect(!victim.isRunning)
         events = try await client.events(after: 0)
-        if !runs { throw Unexpected("It is not started: \(events.suffix(5))") }
+        if !runs { throw MissedDeadline("It is not started: \(events.suffix(5))") }
         Timetable.note("switched off, and its machine started elsewhere", after: ContinuousClock.now - corrected)
         let fence = events.last { $0.kind == .nodeFenced }
         #expect(fence?.cause?.contains("fence_ipmilan on n") == true, "\(String(describing: fence))")
@@ -89,7 +90,7 @@ struct FencingTests {
             let isKnown = try await eventually(within: 90, every: 200) {
                 try await client.call(Endpoints.fencing).nodes.first { $0.name == name }?.watchdogSeconds == 10
             }
-            if !isKnown { throw Unexpected("\(name) does not say that its watchdog is armed.") }
+            if !isKnown { throw MissedDeadline("\(name) does not say that its watchdog is armed.") }
             // An upgrade of the service is nothing to the watchdog.
             try await victim.reconfigure { $0 }
             try await machine.waitForGuest()
@@ -107,7 +108,7 @@ struct FencingTests {
             }
             #expect(!victim.isRunning)
             let events = try await client.events(after: 0)
-            if !runs { throw Unexpected("It is not started. \(await machine.story()) \(events.suffix(5))") }
+            if !runs { throw MissedDeadline("It is not started. \(await machine.story()) \(events.suffix(5))") }
             Timetable.note("reset by its watchdog, and its machine started elsewhere", after: ContinuousClock.now - start)
             let fence = events.last { $0.kind == .nodeFenced }
             #expect(fence?.cause?.contains("The watchdog has reset the node") == true, "\(String(describing: fence))")
@@ -135,7 +136,7 @@ struct FencingTests {
         for try await now in try await client.follow(Endpoints.followChange, change.id) { change = now }
         #expect(change.outcome == .done, "\(change)")
         let runs = try await eventually(within: 60) { try stage.others(owner).contains { try !machine.processes(on: $0).isEmpty } }
-        if !runs { throw Unexpected("It is not started: \(try await client.events(after: 0).suffix(5))") }
+        if !runs { throw MissedDeadline("It is not started: \(try await client.events(after: 0).suffix(5))") }
     }
 
     /// Lets every node find the SAN behind a relay that makes it refuse PERSISTENT RESERVE IN and OUT.

@@ -4,6 +4,7 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -11,7 +12,7 @@ import Testing
 /// Degrades n2, takes the forecast for n1, cuts the power of n1, and compares the two.
 ///
 /// Two VMs run on n1. `free` prefers n2, and `pinned` may run only on n1 and n2.
-@Suite("The forecast of a degraded cluster", .serialized)
+@Suite("The forecast of a degraded cluster", .serialized, .tags(.failureDetection))
 struct ForecastLabTests {
     enum Degradation: CaseIterable {
         case kernelFile, storage, volume, bridge, uplink, systemDisk, paused, witness, isolation

@@ -4,12 +4,15 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// Goal: a fault of the cluster network does not interrupt a healthy guest, and two guests of one VM never run at the same time.
-@Suite(.serialized, MachinesTrait(bootsFromDisk: false, usesMigrationNetwork: true), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(
+    .serialized, MachinesTrait(bootsFromDisk: false, usesMigrationNetwork: true), .enabled(if: geteuid() == 0, "The lab needs root."),
+    .tags(.failureDetection))
 struct IsolationTests {
     /// All networks over which nodes reach each other.
     private static let links = [LabNetwork.cluster, .migration]
@@ -37,7 +40,7 @@ struct IsolationTests {
 
         func awaitFailover() async throws {
             let hasStarted = try await eventually(within: 60, every: 10) { try !machine.processes(on: survivor).isEmpty }
-            if !hasStarted { throw Unexpected(await machine.story()) }
+            if !hasStarted { throw MissedDeadline(await machine.story()) }
         }
 
         /// Repairs everything, and checks where the VM runs and that its journal is intact.

@@ -4,12 +4,15 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// Goal: a stalled backend affects only the VMs on it, and reboots none of them.
-@Suite(.serialized, .cluster(nodes: 3, hasWitness: false, storage: .mixed), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(
+    .serialized, .cluster(nodes: 3, hasWitness: false, storage: .mixed), .enabled(if: geteuid() == 0, "The lab needs root."),
+    .tags(.failureDetection))
 struct MixedStorageTests {
     private let n1 = ClusterStage.n1
     private let n2 = ClusterStage.n2
@@ -49,7 +52,7 @@ struct MixedStorageTests {
         try await stage.powerOff([n2])
         for guest in guests {
             let hasFailedOver = try await eventually(within: 90, every: 200) { try !guest.processes(on: n1).isEmpty }
-            if !hasFailedOver { throw Unexpected(await guest.story()) }
+            if !hasFailedOver { throw MissedDeadline(await guest.story()) }
             try await guest.awaitRecords(beyond: guest.lastRecord())
             let journal = try await guest.journal()
             #expect(journal.good, "\(journal)")

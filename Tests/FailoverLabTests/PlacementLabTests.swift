@@ -4,11 +4,12 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
-@Suite("Start order, what-if and balancing", .serialized)
+@Suite("Start order, what-if and balancing", .serialized, .tags(.failureDetection))
 struct PlacementLabTests {
     private let n1 = ClusterStage.n1
     private let n2 = ClusterStage.n2

@@ -4,12 +4,13 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// Goal: a short storage fault that coincides with a change of the membership interrupts no healthy guest.
-@Suite(.serialized, .cluster(nodes: 3, hasWitness: true), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .cluster(nodes: 3, hasWitness: true), .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct StorageStallTests {
     /// A cluster that runs vm1 on n1, vm2 on n2 and vm3 on n3.
     private func prepare() async throws -> (stage: ClusterStage, shell: ShellLab) {

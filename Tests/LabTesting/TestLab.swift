@@ -3,6 +3,7 @@
 import Foundation
 import Lab
 import Synchronization
+import TestSupport
 import Testing
 
 /// The lifetime of the lab of a test or suite. It saves the lab's logs and events when a test fails, and removes the lab at the end.
@@ -17,6 +18,7 @@ public final class TestLab: Sendable {
 
     /// Runs `body`, which builds the lab with this prefix and uses it.
     ///
+    /// Clusters get ``LabTimeouts/tolerant`` timeouts, unless the suite has the tag `failureDetection`. A crash of `apusd` fails the test.
     /// The logs are saved at the moment of a failure, because later tests of a shared lab delete VMs and restart nodes.
     /// `APUS_LOGS=1` also saves the logs of a successful run. `KEEP=1` keeps a failed lab until the next test starts.
     public static func run<Value>(prefix: String, _ body: () async throws -> Value) async throws -> Value {
@@ -26,10 +28,16 @@ public final class TestLab: Sendable {
 
         let (lab, environment) = (TestLab(prefix: prefix), ProcessInfo.processInfo.environment)
         let outcome: Result<Value, any Error>
-        do { outcome = .success(try await lab.observingIssues(body)) } catch {
+        let timeouts: LabTimeouts = Test.current?.tags.contains(.failureDetection) == true ? .standard : .tolerant
+        do { outcome = .success(try await LabTimeouts.$ofNewClusters.withValue(timeouts) { try await lab.observingIssues(body) }) } catch {
             // The error becomes an issue only after the lab is gone.
             lab.recordFailure()
             outcome = .failure(error)
+        }
+        // The lab restarts a crashed service, so a test would see at most a missed deadline.
+        do { try LabLogs.requireNoCrashes(prefix: prefix) } catch {
+            Issue.record(error)
+            lab.recordFailure()
         }
         if environment["APUS_LOGS"]?.isEmpty == false { lab.saveLogs(of: Test.current?.name) }
         if environment["KEEP"]?.isEmpty != false || lab.lastFailure.withLock({ $0 == nil }) {
@@ -62,7 +70,7 @@ public final class TestLab: Sendable {
         }
     }
 
-    /// `Lab/test.sh` repeats the line that this function prints.
+    /// The test runner repeats the line that this function prints.
     private func saveLogs(of subject: String?) {
         let directory = "\(Self.logDirectory)/\(prefix)-\(Int(Date().timeIntervalSince1970 * 1_000))"
         var result = directory

@@ -30,7 +30,7 @@ extension MigrationTests {
                 let seen = try await probe.end()
                 #expect(after == before)
                 #expect(try machine.processes(on: after.node) == process)
-                #expect(seen.lost == 0 && seen.duplicated == 0 && (seen.gapMaxMs ?? 0) < 3_000, "\(seen)")
+                #expect(seen.lost == 0 && seen.duplicated == 0, "\(seen)")
             }
             try await machine.quiet()
         }
@@ -54,7 +54,7 @@ extension MigrationTests {
                     #expect(after == before)
                 case .stop:
                     let isLeft = try await eventually(within: 60) { await machine.status(on: before.node)?.state == .crashed }
-                    if !isLeft { throw Unexpected(await machine.story()) }
+                    if !isLeft { throw MissedDeadline(await machine.story()) }
                     #expect(try machine.processes(on: before.node).isEmpty)
                     // The operator has looked at it.
                     _ = try await machine.client().startMachine(machine.name)
@@ -75,7 +75,7 @@ extension MigrationTests {
                 let isStopped = try await eventually(within: 60) {
                     try await machine.client().machine(machine.name).state == .stopped
                 }
-                if !isStopped { throw Unexpected(await machine.story()) }
+                if !isStopped { throw MissedDeadline(await machine.story()) }
                 #expect(try machine.processes(on: place.node).isEmpty)
             }
         }

@@ -126,7 +126,7 @@ extension MigrationTests {
                 let processes = try machine.processes(on: place.node)
                 try await machine.type("echo c >/proc/sysrq-trigger", on: place.node)
                 let isLeft = try await eventually(within: 60) { await machine.status(on: place.node)?.state == .crashed }
-                if !isLeft { throw Unexpected(await machine.story()) }
+                if !isLeft { throw MissedDeadline(await machine.story()) }
                 let note = try #require(await machine.status(on: place.node)?.note)
                 #expect(note.contains("guest-panicked") && note.contains("apus vm start \(machine.name)"), "\(note)")
                 let isTold = try await eventually(within: 60) {

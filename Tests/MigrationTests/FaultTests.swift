@@ -110,10 +110,16 @@ extension MigrationTests {
             let stage = try Stage.get()
             // The first pass of the minimal guest is too short for a fault.
             if test.moment == .firstPass {
-                try await stage.withLinuxVM(number: 47) { try await run(test, with: $0, on: stage) }
+                try await stage.withLinuxVM(number: 47) { try await runWithTimeouts(test, with: $0, on: stage) }
             } else {
-                try await run(test, with: stage.machine, on: stage)
+                try await runWithTimeouts(test, with: stage.machine, on: stage)
             }
+        }
+
+        /// The cluster must detect the cut of its link before the link returns.
+        private func runWithTimeouts(_ test: Case, with machine: MovingMachine, on stage: Stage) async throws {
+            guard test.fault == .cutClusterLink else { return try await run(test, with: machine, on: stage) }
+            try await stage.lab.withStandardTimeouts { try await run(test, with: machine, on: stage) }
         }
 
         private func run(_ test: Case, with machine: MovingMachine, on stage: Stage) async throws {

@@ -6,10 +6,11 @@ import LabTesting
 import Logging
 import NodeClient
 import QMP
+import TestSupport
 import Testing
 
 /// Migrations of terabyte disks, and over several channels. Each test has its own lab.
-@Suite(.serialized, .timeLimit(.minutes(15)), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .timeLimit(.minutes(15)), .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct LargeTransferTests {
     @Test("A VM with a tracked 4 TiB disk is drained and migrates back with its bitmaps")
     func terabyteDisk() async throws {

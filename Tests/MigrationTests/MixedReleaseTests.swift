@@ -4,11 +4,12 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 import Validation
 
 /// A cluster whose hosts go from one release of Debian to the next: first n2 gets QEMU, Corosync and libraries of Debian 13, at last n1.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct MixedReleaseTests {
     @Test(
         "Nodes get the next release unnoticed; half way machines move, outlive either node, and the hosts pass a validation",
@@ -90,7 +91,7 @@ struct MixedReleaseTests {
         for process in frozen { kill(process, SIGSTOP) }
         let isElsewhere = try await eventually(within: 90) { try await machine.runs(on: other(name)) }
         for process in frozen { kill(process, SIGCONT) }
-        if !isElsewhere { throw Unexpected(await machine.story()) }
+        if !isElsewhere { throw MissedDeadline(await machine.story()) }
         #expect(try await machine.ready().node == other(name))
         try await checkJournal(machine)
     }
@@ -100,7 +101,7 @@ struct MixedReleaseTests {
         try await machine.bring(to: name)
         try await stage.node(name).powerOff()
         let isElsewhere = try await eventually(within: 90) { try await machine.runs(on: other(name)) }
-        if !isElsewhere { throw Unexpected(await machine.story()) }
+        if !isElsewhere { throw MissedDeadline(await machine.story()) }
         try await stage.node(name).powerOn()
         #expect(try await machine.ready().node == other(name))
         try await checkJournal(machine)

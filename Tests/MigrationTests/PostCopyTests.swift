@@ -63,7 +63,7 @@ extension MigrationTests {
                         let isBack = try await eventually(within: 15) {
                             await (try? machine.client().machine(machine.name))?.processID != nil
                         }
-                        if !isBack { throw Unexpected(await machine.story()) }
+                        if !isBack { throw MissedDeadline(await machine.story()) }
                     }
                     if expected == .moved { try await stage.lab.limit(to: nil) }
                     let record = try await machine.record(of: migration, within: 80)
@@ -79,7 +79,7 @@ extension MigrationTests {
                         let isReported = try await eventually(within: 60) {
                             try await machine.client().machine(machine.name).state == .lost
                         }
-                        if !isReported { throw Unexpected(await machine.story()) }
+                        if !isReported { throw MissedDeadline(await machine.story()) }
                         #expect(try Stage.nodes.allSatisfy { try machine.processes(on: $0).isEmpty })
                         _ = try await machine.client().startMachine(machine.name)
                         #expect(try await machine.settle(within: MovingMachine.bootSeconds).node == Stage.n2)

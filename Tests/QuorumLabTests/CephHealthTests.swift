@@ -4,13 +4,14 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 import Validation
 
 @testable import ClusterTesting
 
 /// Goal: Apus reports the faults of a real Ceph cluster, waits for it during an update, and reboots no guest because of it.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct CephHealthTests {
     private let n1 = ClusterStage.n1
 

@@ -3,6 +3,7 @@ import ClusterModel
 import Foundation
 import Lab
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -10,7 +11,7 @@ import Testing
 /// Three nodes: one that was away comes back, is evicted while it is off, and is told so; a cluster ends although a node is off.
 ///
 /// One story from the first loss to the end of the cluster, so a lab of its own.
-@Suite(.serialized, .cluster(nodes: 3, hasWitness: false), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .cluster(nodes: 3, hasWitness: false), .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct EvictionTests {
     private static let (n1, n2, n3) = (NodeName(unchecked: "n1"), NodeName(unchecked: "n2"), NodeName(unchecked: "n3"))
     private static let patience = 90.0

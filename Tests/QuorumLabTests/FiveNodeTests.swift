@@ -2,12 +2,13 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// Five real nodes without a witness.
-@Suite(.serialized, .cluster(nodes: 5, hasWitness: false), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .cluster(nodes: 5, hasWitness: false), .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct FiveNodeTests {
     @Test("two against three: the three go on")
     func twoAgainstThree() async throws {

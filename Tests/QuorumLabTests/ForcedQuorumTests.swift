@@ -3,6 +3,7 @@ import ClusterModel
 import Foundation
 import Lab
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -11,7 +12,7 @@ import Testing
 ///
 /// Goal: with the witness in reach it changes hands, even from a node that lives, and nothing is lost; without it the other side yields when
 /// it returns, and what it drops is told. Who ordered it stands in the history.
-@Suite(.serialized, .cluster, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .cluster, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct ForcedQuorumTests {
     @Test("The witness answers: it is taken from the node that holds it, and no change is lost")
     func witnessIsTaken() async throws {

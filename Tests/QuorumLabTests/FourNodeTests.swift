@@ -2,12 +2,13 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// Four real nodes and a witness disk: five votes, three needed.
-@Suite(.serialized, .cluster(nodes: 4, hasWitness: true), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .cluster(nodes: 4, hasWitness: true), .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct FourNodeTests {
     @Test("halves: the one with the holder goes on, both nodes of it")
     func halves() async throws {

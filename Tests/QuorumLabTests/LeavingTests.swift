@@ -3,12 +3,13 @@ import ClusterModel
 import Foundation
 import Lab
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// Two nodes without a witness: one of them has the only vote, and hands it over before it goes.
-@Suite(.serialized, .cluster(nodes: 2, hasWitness: false), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .cluster(nodes: 2, hasWitness: false), .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct LeavingTests {
     @Test("The node with the only vote is stopped, comes back, and is removed: the other one goes on each time")
     func onlyVote() async throws {

@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -13,7 +14,7 @@ import Testing
     .serialized, .cluster(nodes: 16, hasWitness: true), .enabled(if: geteuid() == 0, "The lab needs root."),
     .enabled(
         if: Extent.isFull || ProcessInfo.processInfo.activeProcessorCount >= 8,
-        "Needs a processor for every two nodes; APUS_CLUSTER=1 asks for it all the same."))
+        "Needs a processor for every two nodes; APUS_CLUSTER=1 asks for it all the same."), .tags(.failureDetection))
 struct ManyNodeTests {
     @Test("they stay, and go on when one is lost")
     func formAndStay() async throws {

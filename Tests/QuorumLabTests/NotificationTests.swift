@@ -107,6 +107,6 @@ private struct OutsideReceiver {
         let isTold = try await eventually(within: ClusterStage.patience, every: 200) {
             try await notifications.contains { $0.event.sentence == sentence }
         }
-        if !isTold { throw Unexpected("Nobody was told: \(sentence) But: \(try await notifications.map(\.event.sentence))") }
+        if !isTold { throw MissedDeadline("Nobody was told: \(sentence) But: \(try await notifications.map(\.event.sentence))") }
     }
 }

@@ -3,12 +3,13 @@ import ClusterModel
 import Foundation
 import Lab
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// The ways of counting votes, changed while the cluster runs, each with the failure that it is there for.
-@Suite(.serialized, .cluster, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .cluster, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct QuorumModelTests {
     private static func disk(_ lun: Int) -> DiskID {
         let serial = LabDisk.serial(lun: lun)

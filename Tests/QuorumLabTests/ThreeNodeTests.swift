@@ -3,12 +3,13 @@ import ClusterModel
 import Foundation
 import Lab
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// Three real nodes without a witness: the majority of the nodes decides.
-@Suite(.serialized, .cluster(nodes: 3, hasWitness: false), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .cluster(nodes: 3, hasWitness: false), .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct ThreeNodeTests {
     @Test("a node is cut off: the two others go on", arguments: Extent.cases(0, 2))
     func oneCutOff(index: Int) async throws {
@@ -82,7 +83,7 @@ struct ThreeNodeTests {
 }
 
 /// Three real nodes and a disk that takes part only when the number of nodes is even.
-@Suite(.serialized, .cluster(nodes: 3, hasWitness: true), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .cluster(nodes: 3, hasWitness: true), .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct ThreeNodesAndDiskTests {
     @Test("a cold start in two parts: the disk does not make the smaller one a majority")
     func coldStartInParts() async throws {

@@ -3,12 +3,15 @@ import ClusterModel
 import Foundation
 import Lab
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// Two real nodes with two networks between them: one may fail.
-@Suite(.serialized, .cluster(nodes: 2, hasWitness: true, links: 2), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(
+    .serialized, .cluster(nodes: 2, hasWitness: true, links: 2), .enabled(if: geteuid() == 0, "The lab needs root."),
+    .tags(.failureDetection))
 struct TwoLinkTests {
     private static let networks = [LabNetwork.cluster, .cluster2]
 
@@ -105,7 +108,9 @@ struct TwoLinkTests {
 ///
 /// A question that reaches Corosync while a ring is synchronised keeps its main loop turning. Four that all do so, at real-time priority, would
 /// leave two cores to nobody, and this story would not end (decision 0007).
-@Suite(.serialized, .cluster(nodes: 4, hasWitness: true, links: 2), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(
+    .serialized, .cluster(nodes: 4, hasWitness: true, links: 2), .enabled(if: geteuid() == 0, "The lab needs root."),
+    .tags(.failureDetection))
 struct FourNodeTwoLinkTests {
     @Test("two join two again, some seconds after the cut: the cluster is whole", arguments: [4, 2, 4, 2])
     func rejoin(seconds: Int) async throws {

@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -9,7 +10,7 @@ import Testing
 /// Two real nodes with Corosync and a witness on a SAN lose power, links, storage and programs.
 ///
 /// Goal: the side that has the majority of votes is open again by itself, the other is not, and nothing that was accepted is lost.
-@Suite(.serialized, .cluster(nodes: 2, hasWitness: true), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .cluster(nodes: 2, hasWitness: true), .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct TwoNodeTests {
     @Test("a node loses power and returns", arguments: [true, false])
     func losesPower(itHeldTheWitness: Bool) async throws {

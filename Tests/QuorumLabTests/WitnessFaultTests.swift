@@ -3,12 +3,13 @@ import ClusterModel
 import Foundation
 import Lab
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// What can happen to a witness disk: nobody reaches it, a copy on it rots, its target forgets who holds it.
-@Suite(.serialized, .cluster, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .cluster, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct WitnessFaultTests {
     @Test("Lost and back: both are events, and the votes follow")
     func lostAndBack() async throws {

@@ -4,13 +4,14 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// Goal: every operation preserves the data of a 16 TiB disk, and none depends on a large system disk.
 /// Method: the disk has more data than fits into a state directory. The guest overwrites that data and allocates new blocks.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct SiteLargeDiskTests {
     @Test("A writing VM with 16 TiB survives snapshot, backup, replication, migration, failover and restore", .timeLimit(.minutes(30)))
     func lifecycle() async throws {

@@ -3,12 +3,13 @@ import ClusterModel
 import Foundation
 import Lab
 import LabTesting
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// Injects a fault at each step of a live move. The VM must end up at exactly one site, with every write.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct SiteMoveFaultTests {
     private static let beforeRelease = ["site-prepared", "site-stopped", "site-sent"]
     private static let afterRelease = ["site-released", "site-acquired"]

@@ -86,6 +86,6 @@ struct SitePairingTests {
             seen = try await site.json("site list")
             return seen.contains(where: condition)
         }
-        guard isMet else { throw Unexpected("Timed out waiting until \(goal): \(seen)") }
+        guard isMet else { throw MissedDeadline("Timed out waiting until \(goal): \(seen)") }
     }
 }

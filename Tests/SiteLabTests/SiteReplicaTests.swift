@@ -4,11 +4,12 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .timeLimit(.minutes(20)))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .timeLimit(.minutes(20)), .tags(.failureDetection))
 struct SiteReplicaTests {
     @Test("A replica stays within its grant, rejects changes, and is created again after its deletion")
     func guards() async throws {

@@ -4,12 +4,13 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// Goal: after any event at the first site, the next cycle makes the replica equal to the VM, and sends only the differences.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct SiteReplicationTests {
     @Test("Replication continues after an outage, a resize, restarts, a migration and a node failure", .timeLimit(.minutes(20)))
     func continuity() async throws {

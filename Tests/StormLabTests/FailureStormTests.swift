@@ -5,6 +5,7 @@ import LabTesting
 import NodeClient
 import SeededRandom
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -16,7 +17,7 @@ private let environment = ProcessInfo.processInfo.environment
 /// Method: two guests journal to a thick and a thin disk while nodes, links, services and the array fail, by a plan that is drawn from a seed; faults
 /// overlap. After each round all is mended, the machines have to run on one node each and write, and the journals have to be whole. In the end the thin
 /// disk's image has to be whole, too. `make storm SEED=7 MINUTES=20` plays one plan for longer. `STORAGE=ceph` uses three nodes on Ceph.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct FailureStormTests {
     private static let seed = environment["APUS_SEED"].flatMap(UInt64.init) ?? 1
     private static let length = Duration.seconds((environment["APUS_MINUTES"].flatMap(Double.init) ?? 0.5) * 60)

@@ -3,6 +3,7 @@ import Foundation
 import Lab
 import LabTesting
 import SeededRandom
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -11,7 +12,7 @@ import Testing
 ///
 /// Method: each round cuts the link and kills nodes and services at both sites, in a sequence drawn from the seed. The round ends with the link
 /// cut, so that no later cycle can repair a recovery point before the test has verified it.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct SiteStormTests {
     private static let seed = ProcessInfo.processInfo.environment["APUS_SEED"].flatMap(UInt64.init) ?? 1
     private static let minutes = ProcessInfo.processInfo.environment["APUS_MINUTES"].flatMap(Double.init) ?? 2

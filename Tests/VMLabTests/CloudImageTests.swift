@@ -47,7 +47,7 @@ struct CloudImageTests {
         let isIn = try await eventually(within: 600, every: 3_000) {
             try await stage.lab.client.exec(ssh + ["true"], seconds: 30).isSuccess
         }
-        if !isIn { throw Unexpected("Nobody can log in. \(await machine.story())") }
+        if !isIn { throw MissedDeadline("Nobody can log in. \(await machine.story())") }
         #expect(try await run(ssh + ["hostname"]).trimmingCharacters(in: .whitespacesAndNewlines) == machine.name.rawValue)
         try await machine.delete()
     }

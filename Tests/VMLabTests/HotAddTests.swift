@@ -4,6 +4,7 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -37,7 +38,7 @@ extension MachineTests {
 }
 
 /// Checks hot-add from inside a Linux guest, which leaves new vCPUs and memory offline by default.
-@Suite(.serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct HotAddTests {
     @Test("Ignored additions are reported, and used ones survive a migration, a save, a failover and a revert", .timeLimit(.minutes(15)))
     func lifecycle() async throws {

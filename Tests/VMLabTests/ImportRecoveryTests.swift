@@ -4,12 +4,13 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
 /// Interrupts warm imports from a real libvirt. The source VM has no guest, so it ignores a shutdown request.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct ImportRecoveryTests {
     @Test("an import survives a service crash and a failed cutover, and can be rolled back", .timeLimit(.minutes(10)))
     func resume() async throws {

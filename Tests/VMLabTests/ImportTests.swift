@@ -4,11 +4,12 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
-@Suite(.serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct ImportTests {
     enum Source: CaseIterable {
         case vmware, hyperVGeneration1, hyperVGeneration2
@@ -39,7 +40,7 @@ struct ImportTests {
         try await stage.node(n2).powerOff()
         let hasFailedOver = try await eventually(within: 60) { try !machine.processes(on: n1).isEmpty }
         try await stage.node(n2).powerOn()
-        if !hasFailedOver { throw Unexpected("The VM did not fail over. \(await machine.story())") }
+        if !hasFailedOver { throw MissedDeadline("The VM did not fail over. \(await machine.story())") }
         try await stage.settle()
         #expect(try await machine.settle().node == n1)
         try await requireWorking(machine, boots: 2)
@@ -83,7 +84,7 @@ struct ImportTests {
         let responds = try await eventually(within: 60, every: 500) {
             try await machine.stage.lab.client.exec(["busybox", "ping", "-c", "1", "-W", "1", address], seconds: 5).isSuccess
         }
-        if !responds { throw Unexpected("The guest does not respond. \(await machine.story())") }
+        if !responds { throw MissedDeadline("The guest does not respond. \(await machine.story())") }
     }
 
     /// Writes the lab guest in the source's format on n1, and imports it with the CLI.

@@ -4,6 +4,7 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -12,7 +13,7 @@ import Testing
 ///
 /// Goal: never do two QEMUs run one machine, whatever is cut or killed, and when all is whole again exactly one does. The guest's
 /// journal is read at the end of every story: two writers, or a lost write, would show in it.
-@Suite(.serialized, .machinesWithDirectBoot, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .machinesWithDirectBoot, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct MachineTests {
     /// A node's ring has to break, votequorum and the witness to decide, and a slow machine takes its time.
     private static let untilPaused = 120.0
@@ -58,7 +59,7 @@ struct MachineTests {
             if !isPaused { throw Unexpected("\(await machine.story()); seen running: \(watch.runs)") }
             if isLate {
                 let isStopped = try await eventually(within: 60) { try machine.processes(on: place).isEmpty }
-                if !isStopped { throw Unexpected("\(await machine.story()); seen running: \(watch.runs)") }
+                if !isStopped { throw MissedDeadline("\(await machine.story()); seen running: \(watch.runs)") }
             }
             for node in ClusterStage.nodes { try await machine.stage.node(node).restore(.storage) }
             try await machine.stage.node(ClusterStage.n2).restore(.cluster)
@@ -107,7 +108,7 @@ struct MachineTests {
             try await machine.stage.wait(open: [holder], closed: [other(holder)])
             // It has moved, stayed on its isolated source, or was paused there and has failed over.
             let runs = try await eventually(within: Self.untilPaused) { watch.isRunning }
-            if !runs { throw Unexpected("\(await machine.story()); seen running: \(watch.runs)") }
+            if !runs { throw MissedDeadline("\(await machine.story()); seen running: \(watch.runs)") }
             try await machine.stage.node(ClusterStage.n2).restore(.cluster)
             try await machine.stage.settle()
             _ = try await machine.settle()
@@ -169,7 +170,7 @@ struct MachineTests {
         }
         // The guest there was paused for a while at most.
         let runs = try await eventually(within: Self.untilPaused) { await machine.seen(from: ClusterStage.n2)?.state == .running }
-        if !runs { throw Unexpected(await machine.story()) }
+        if !runs { throw MissedDeadline(await machine.story()) }
         let isMade = try await eventually(within: 60, every: 500) {
             do { try await new.create(on: ClusterStage.n2) } catch let error as APIError where error.code == .unreachable { return false }
             return true
@@ -202,7 +203,7 @@ struct MachineTests {
             try await Task.sleep(for: .seconds(1))
             for network in LabNetwork.ofNode { try await node.cut(network) }
             let runs = try await eventually(within: Self.untilPaused) { watch.isRunning(on: holder) && !watch.isRunning(on: source) }
-            if !runs { throw Unexpected("\(await machine.story()); seen running: \(watch.runs)") }
+            if !runs { throw MissedDeadline("\(await machine.story()); seen running: \(watch.runs)") }
             try await machine.awaitRecords(beyond: machine.lastRecord())
             for network in LabNetwork.ofNode { try await node.restore(network) }
             try await machine.stage.settle()

@@ -4,6 +4,7 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -12,7 +13,7 @@ import Testing
 ///
 /// Goal: whatever is ordered, and wherever it breaks off, no two machines share a block, none runs twice, and in the end the configuration,
 /// the partition table, the ownership records and the QEMUs say the same.
-@Suite(.serialized, .cluster, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .cluster, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct OrderTests {
     private static func prepare() async throws -> ClusterStage {
         let stage = try ClusterStage.get()

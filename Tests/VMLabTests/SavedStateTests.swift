@@ -4,6 +4,7 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -11,7 +12,9 @@ import Testing
 /// Pauses, saved states and snapshots with memory.
 ///
 /// The guest's boot ID shows whether its memory survived. Its journal shows whether that memory matched the disk.
-@Suite(.serialized, MachinesTrait(guest: .linux, bootsMachine: false), .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(
+    .serialized, MachinesTrait(guest: .linux, bootsMachine: false), .enabled(if: geteuid() == 0, "The lab needs root."),
+    .tags(.failureDetection))
 struct SavedStateTests {
     private struct Guest: Sendable {
         let vm: GuestMachine
@@ -58,7 +61,7 @@ struct SavedStateTests {
 
         func wait(until what: String, _ isSo: (VMStatus) -> Bool) async throws {
             let isReached = try await eventually(within: 90, every: 200) { await vm.seen(from: ClusterStage.n1).map(isSo) ?? false }
-            if !isReached { throw Unexpected("The VM is not \(what): \(await vm.story())") }
+            if !isReached { throw MissedDeadline("The VM is not \(what): \(await vm.story())") }
         }
 
         /// Runs an operation up to a pause point, and then cuts the owner's power or kills its node service.

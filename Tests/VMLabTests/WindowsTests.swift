@@ -4,6 +4,7 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -13,7 +14,7 @@ import Testing
 /// Goal: what its TPM keeps is never lost, wherever the machine runs.
 @Suite(
     .serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."),
-    .enabled(if: FileManager.default.fileExists(atPath: "/dev/fuse"), "A TPM needs /dev/fuse."))
+    .enabled(if: FileManager.default.fileExists(atPath: "/dev/fuse"), "A TPM needs /dev/fuse."), .tags(.failureDetection))
 struct WindowsTests {
     private let n1 = ClusterStage.n1
     private let n2 = ClusterStage.n2
@@ -76,7 +77,7 @@ struct WindowsTests {
             let status = await machine.seen(from: n1)
             return status?.owner == n1 && status?.state == .running
         }
-        if !isElsewhere { throw Unexpected("It does not run elsewhere. \(await machine.story())") }
+        if !isElsewhere { throw MissedDeadline("It does not run elsewhere. \(await machine.story())") }
         try await awaitBoot(of: machine, on: n1)
         #expect(try await machine.run(Self.readSpace, on: n1).hasPrefix("80010000003e00000000"))
         let read = Self.readSpace.replacing("\\x50\\x00\\x01", with: "\\x50\\x00\\x02")
@@ -140,7 +141,7 @@ struct WindowsTests {
 
     private func awaitBoot(of machine: GuestMachine, on node: NodeName) async throws {
         let boots = try await eventually(within: 180, every: 500) { try machine.bootCount(on: node) > 0 }
-        if !boots { throw Unexpected("It does not boot. \(await machine.story())") }
+        if !boots { throw MissedDeadline("It does not boot. \(await machine.story())") }
     }
 
     /// Processes that serve its TPM.

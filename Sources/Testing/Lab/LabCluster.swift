@@ -36,6 +36,7 @@ extension Lab {
                 guard let outcome = change.outcome else { continue }
                 guard outcome == .done else { throw LabError.refused(change.message ?? "The cluster was not created.") }
                 progress(change.message ?? "")
+                if LabTimeouts.ofNewClusters == .tolerant { try await LabTimeouts.tolerant.apply(through: first) }
                 return
             }
             throw LabError.refused("The node service of \(first.name) stopped reporting the progress of the cluster creation.")

@@ -10,7 +10,7 @@ public enum LabLogs {
     /// - Parameter directory: Receives one subdirectory for each site. It is created only if the lab exists.
     /// - Returns: Whether the lab exists.
     public static func save(prefix: String, in directory: String) throws -> Bool {
-        let sites = try [prefix, prefix + LabSite.dr.suffix].map { try LabFolder.validating($0) }.filter { Files.exists($0.description) }
+        let sites = try sites(prefix: prefix)
         guard !sites.isEmpty else { return false }
         try Files.makeFolder(directory, mode: 0o700)
         for site in sites {
@@ -33,6 +33,23 @@ public enum LabLogs {
             }
         }
         return true
+    }
+
+    /// Throws if `apusd` has crashed on a node of the lab or of its second site. A kill is no crash.
+    public static func requireNoCrashes(prefix: String) throws {
+        for site in try sites(prefix: prefix) {
+            for node in try LabRecord.read(site).description.nodes {
+                let log = FileManager.default.contents(atPath: site.run(node) + "/apusd.log") ?? Data()
+                for signal in [SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV]
+                where log.range(of: Data("lab: apusd ended with code \(128 + signal),".utf8)) != nil {
+                    throw LabError.refused("apusd crashed with signal \(signal) on \(node) of lab \(site.prefix).")
+                }
+            }
+        }
+    }
+
+    private static func sites(prefix: String) throws -> [LabFolder] {
+        try [prefix, prefix + LabSite.dr.suffix].map { try LabFolder.validating($0) }.filter { Files.exists($0.description) }
     }
 
     private static func copyFiles(in source: String, to target: String, where isIncluded: (String) -> Bool) throws {

@@ -37,7 +37,7 @@ struct SiteGuest: Sendable {
         }
         if hasArrived, let newest { return newest }
         for site in sites.all { problem += "\n\(site.name): \((try? await site.apus("replica list")) ?? "no response")" }
-        throw Unexpected("\(site.name) received no new recovery point of \(name) within \(seconds) s. \(problem)")
+        throw MissedDeadline("\(site.name) received no new recovery point of \(name) within \(seconds) s. \(problem)")
     }
 
     /// The QEMU processes of the VM at a site.
@@ -67,7 +67,7 @@ struct SiteGuest: Sendable {
         }
         if writes { return last }
         let status = try await site.status(of: name).map { "\($0.state) \($0.note ?? "")" } ?? "missing"
-        throw Unexpected("\(name) did not write at \(site.name) within \(seconds) s. Last record: \(last). State: \(status)")
+        throw MissedDeadline("\(name) did not write at \(site.name) within \(seconds) s. Last record: \(last). State: \(status)")
     }
 
     /// Verifies that the VM's current disks at a site are intact and from one instant. For a replica, use ``verifyPoint(_:at:)``.
@@ -128,7 +128,7 @@ struct SiteGuest: Sendable {
             let responds = try await eventually(within: 120, every: 200) {
                 FileManager.default.contents(atPath: trace)?.count ?? 0 > before
             }
-            guard responds else { throw Unexpected("\(name) did not respond over TCP within 120 s.") }
+            guard responds else { throw MissedDeadline("\(name) did not respond over TCP within 120 s.") }
         }
         try await waitForResponses()
         try await body()

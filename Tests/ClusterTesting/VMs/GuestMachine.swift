@@ -109,7 +109,7 @@ struct GuestMachine: Sendable {
                 return false
             }
         }
-        if !isDeleted { throw Unexpected("It is not deleted: \(refusal.map { "\($0)" } ?? "no reason")") }
+        if !isDeleted { throw MissedDeadline("It is not deleted: \(refusal.map { "\($0)" } ?? "no reason")") }
     }
 
     // MARK: Looking
@@ -143,7 +143,7 @@ struct GuestMachine: Sendable {
             place = try await restingPlace()
             return place != nil
         }
-        if !isSettled { throw Unexpected("It does not come to rest: \(await story())") }
+        if !isSettled { throw MissedDeadline("It does not come to rest: \(await story())") }
         return try #require(place)
     }
 
@@ -190,7 +190,7 @@ struct GuestMachine: Sendable {
             record = try? await stage.client(of: node).ownMigrations().first { $0.id == migration.id }?.record
             return record != nil
         }
-        if !hasEnded { throw Unexpected("The migration does not end. \(await story())") }
+        if !hasEnded { throw MissedDeadline("The migration does not end. \(await story())") }
         return try #require(record)
     }
 
@@ -236,7 +236,7 @@ struct GuestMachine: Sendable {
     /// Waits until its guest has booted: on a machine with much else to do that takes a minute.
     func waitForGuest() async throws {
         let writes = try await eventually(within: 120, every: 500) { try await journal().records > 0 }
-        if !writes { throw Unexpected("Its guest does not write. \(await story())") }
+        if !writes { throw MissedDeadline("Its guest does not write. \(await story())") }
     }
 
     /// Waits until the journal on the SAN has a record after `record`. The default limit allows for a boot.
@@ -270,13 +270,13 @@ struct GuestMachine: Sendable {
     }
 
     /// The failure of a guest that does not write, with the ends of its console and of the data path's log.
-    private func silence(since last: UInt64) async -> Unexpected {
+    private func silence(since last: UInt64) async -> MissedDeadline {
         let said = ClusterStage.nodes.map { node in
             let text = (try? String(contentsOfFile: folder(on: node) + "/serial.log", encoding: .utf8)) ?? "nothing"
             let log = (try? String(contentsOfFile: folder(on: node) + "/../../diskd/apus-diskd.log", encoding: .utf8)) ?? "nothing"
             return "Its guest on \(node) said last: \(text.suffix(300))\nIts data path: \(log.suffix(2_000))"
         }
-        return Unexpected("\(name)'s guest has not written since record \(last). \(await story()) \(said.joined(separator: "\n"))")
+        return MissedDeadline("\(name)'s guest has not written since record \(last). \(await story()) \(said.joined(separator: "\n"))")
     }
 
     /// Ends the machine, and looks whether the image of its thin disk is whole, and the journal in it.

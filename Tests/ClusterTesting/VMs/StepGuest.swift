@@ -58,7 +58,7 @@ final class StepGuest {
             line = try newLines().last
             return line != nil
         }
-        guard let line else { throw Unexpected("The guest printed no step within 90 s: \(paths)") }
+        guard let line else { throw MissedDeadline("The guest printed no step within 90 s: \(paths)") }
         return line
     }
 }

@@ -145,7 +145,7 @@ struct MovingMachine: Sendable {
             place = try await restingPlace()
             return place != nil
         }
-        guard isSettled, let place else { throw Unexpected("It does not come to rest: \(await story())") }
+        guard isSettled, let place else { throw MissedDeadline("It does not come to rest: \(await story())") }
         return place
     }
 
@@ -265,7 +265,8 @@ struct MovingMachine: Sendable {
             return last?.record != nil
         }
         guard hasEnded, let record = last?.record else {
-            throw Unexpected("The migration does not end: \(last.map { "\($0.progress)" } ?? "its node does not say"). \(await story())")
+            throw MissedDeadline(
+                "The migration does not end: \(last.map { "\($0.progress)" } ?? "its node does not say"). \(await story())")
         }
         return record
     }

@@ -37,7 +37,7 @@ final class TypedCommand: Sendable {
 
     /// - Returns: The exit code.
     func end(within seconds: Double = 10) async throws -> Int32 {
-        guard try await eventually(within: seconds, { !process.isRunning }) else { throw Unexpected("It does not end: \(text)") }
+        guard try await eventually(within: seconds, { !process.isRunning }) else { throw MissedDeadline("It does not end: \(text)") }
         return process.terminationStatus
     }
 }

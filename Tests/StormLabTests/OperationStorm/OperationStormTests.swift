@@ -1,6 +1,7 @@
 import Foundation
 import Lab
 import LabTesting
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
@@ -8,7 +9,7 @@ import Testing
 /// Goal: no combination of operations, cancellations and failures corrupts data, reboots a guest or leaks space.
 ///
 /// Method: each round runs two or three commands at once on throttled storage, and then compares the cluster with a model.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct OperationStormTests {
     @Test("Concurrent operations keep all disks, copies and guests intact")
     func storm() async throws {

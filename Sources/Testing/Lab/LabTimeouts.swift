@@ -1,0 +1,42 @@
+import ClusterAPI
+import ClusterModel
+import NodeClient
+
+/// The timeouts with which a lab's cluster detects the failure of a node.
+public enum LabTimeouts: Sendable {
+    /// The product's defaults. A host that stalls for a second causes a node failure.
+    case standard
+    /// A token timeout of 5 s and a heartbeat timeout of 10 s. A failover takes about ten seconds longer.
+    case tolerant
+
+    /// The timeouts that ``Lab/formCluster(of:witness:progress:)`` sets.
+    @TaskLocal public static var ofNewClusters = LabTimeouts.standard
+
+    /// Sets these timeouts in the cluster of a node.
+    func apply(through node: LabNode) async throws(LabError) {
+        var request = SetQuorumRequest()
+        (request.tokenMilliseconds, request.heartbeatTimeoutMilliseconds) = self == .tolerant ? (5_000, 10_000) : (1_000, 2_200)
+        let client = NodeClient(socketPath: node.apiSocket).waiting(.seconds(60))
+        do {
+            // A new cluster accepts the settings once all nodes have reported their configuration level.
+            let deadline = ContinuousClock.now + .seconds(60)
+            while try await client.clusterStatus().heartbeatTimeoutMilliseconds == nil, ContinuousClock.now < deadline {
+                try await Task.sleep(for: .milliseconds(100))
+            }
+            _ = try await client.call(Endpoints.setQuorum, body: request)
+            await client.close()
+        } catch {
+            await client.close()
+            throw .refused("Cannot set the cluster's timeouts through \(node.name): \(error)")
+        }
+    }
+}
+
+extension Lab {
+    /// Runs `body` with the default timeouts. Use it for a single test of failure detection in a lab that otherwise has tolerant ones.
+    public func withStandardTimeouts(_ body: () async throws -> Void) async throws {
+        try await LabTimeouts.standard.apply(through: nodes[0])
+        try await body()
+        try await LabTimeouts.ofNewClusters.apply(through: nodes[0])
+    }
+}
