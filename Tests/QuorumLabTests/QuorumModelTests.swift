@@ -39,6 +39,22 @@ struct QuorumModelTests {
         }
     }
 
+    @Test("A higher token timeout does not interrupt the quorum")
+    func raisedTokenTimeout() async throws {
+        let stage = try ClusterStage.get()
+        try await stage.settle()
+        let raising = Task { try await stage.setQuorum { $0.tokenMilliseconds = 5_000 } }
+        // This covers the end of the last proof under the old timeout, and the first echo under the new one.
+        var closed: Set<String> = []
+        for _ in 0..<30 {
+            closed.formUnion(await stage.statuses().values.filter { !$0.isOpen }.map(ClusterStage.line))
+            try await Task.sleep(for: .milliseconds(100))
+        }
+        try await raising.value
+        try await stage.setQuorum { $0.tokenMilliseconds = 1_000 }
+        #expect(closed.isEmpty)
+    }
+
     /// Its holder changes something alone and dies; the other one goes on with the change from the witness.
     private func holderDies(_ stage: ClusterStage) async throws {
         let holder = try await stage.holder()

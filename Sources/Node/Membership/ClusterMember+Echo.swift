@@ -23,6 +23,8 @@ extension ClusterMember {
         var sentAt: ContinuousClock.Instant?
         /// When the last one that came back was sent: at that time, or later, Corosync ordered messages in a ring with this node.
         var provenAt = ContinuousClock.now
+        /// When the next echo must be sent to renew that proof in time. A higher token timeout does not extend an existing proof.
+        var dueAt = ContinuousClock.now
         /// When votequorum last decided. What was sent before may not have come back yet.
         var decidedAt = ContinuousClock.now
         /// Whether the witness was told that this node is in no ring.
@@ -32,7 +34,7 @@ extension ClusterMember {
     /// Called all the time.
     func listenToCorosync() {
         let now = ContinuousClock.now
-        if !standing.members.isEmpty, echo.sentAt == nil, now - echo.provenAt >= echoInterval {
+        if !standing.members.isEmpty, echo.sentAt == nil, now >= min(echo.dueAt, echo.provenAt + echoInterval) {
             echo.number += 1
             echo.sentAt = now
             send(.echo(number: echo.number))
@@ -63,16 +65,17 @@ extension ClusterMember {
 
     func heardEcho(_ number: UInt64, from member: ClusterRules.GroupMember) {
         guard member == ownMember, number == echo.number, let sentAt = echo.sentAt else { return }
-        echo.sentAt = nil
-        echo.provenAt = sentAt
-        provenAlive(until: sentAt + echoLimit)
+        recordProof(at: sentAt)
         listenToCorosync()
     }
 
     /// The group has changed, so Corosync is alive; what was under way may have gone with the group before.
-    func groupIsAlive() {
+    func groupIsAlive() { recordProof(at: .now) }
+
+    private func recordProof(at time: ContinuousClock.Instant) {
         echo.sentAt = nil
-        echo.provenAt = .now
-        provenAlive(until: echo.provenAt + echoLimit)
+        echo.provenAt = time
+        echo.dueAt = time + echoInterval
+        provenAlive(until: time + echoLimit)
     }
 }
