@@ -389,7 +389,8 @@ let package = Package(
         tests("DiskImagesTests", ["Checksums", "DiskImages", "Executors", "Processes", "SeededRandom", subprocess]),
         tests("SourceDisksTests", ["DiskImages", "Executors", "Lab", "Processes", "SeededRandom", "SourceDisks", "SourceHosts"]),
         tests("RecoveryPointsTests", ["DiskImages", "RecoveryPoints", "SeededRandom"]),
-        tests("ResticTests", ["ClusterModel", "DiskImages", "NBDClient", "Restic", subprocess]),
+        tests(
+            "ResticTests", ["ClusterModel", "DiskImages", "NBDClient", "Restic", "TestSupport", subprocess], exclude: ["EmptyRepository"]),
         tests("QMPTests", ["TestSupport", "QMP", "UnixSockets", nioCore, nioPosix, subprocess], exclude: ["Transcripts"]),
         tests("NodeIdentityTests", ["NodeIdentity", subprocess]),
         tests("OpenIDConnectTests", ["ClusterModel", "OpenIDConnect", crypto, cryptoExtras]),

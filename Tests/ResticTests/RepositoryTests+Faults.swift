@@ -35,7 +35,7 @@ extension RepositoryTests {
             func check() async throws -> ResticRepository.Damage {
                 try await stage.repository.check(part: 1, of: 1, scratch: stage.folder + "/scratch")
             }
-            try await stage.repository.create()
+            try stage.copyEmptyRepository()
             let disk = try Self.randomDisk(mebibytes: 12)
             _ = try await add(disk, to: stage, at: Self.night)
             // One backup for each piece of that disk, without new data.
@@ -59,7 +59,7 @@ extension RepositoryTests {
     @Test("a snapshot that lacks a file is incomplete, although nothing declared it void")
     func truncated() async throws {
         try await withStage { stage in
-            try await stage.repository.create()
+            try stage.copyEmptyRepository()
             _ = try await add(Self.disk(1), to: stage, at: Self.night)
             let disk = MemoryDisk(Self.disk(2), failsAt: UInt64(4 * Self.piece))
             await #expect(throws: (any Error).self) { try await add(disk, to: stage, at: Self.night + 1) }
@@ -75,7 +75,7 @@ extension RepositoryTests {
     @Test("the lock of a host that is off is removed, and a restore ignores locks")
     func locks() async throws {
         try await withStage { stage in
-            try await stage.repository.create()
+            try stage.copyEmptyRepository()
             for second in 0...1 { _ = try await add(Self.disk(1), to: stage, at: Self.night + Double(second)) }
             let backups = try await stage.repository.backups()
             // `check` takes the exclusive lock, then blocks on a pack file that is a pipe.
@@ -100,7 +100,7 @@ extension RepositoryTests {
     @Test("a restore continues when a prune moves its data")
     func prunedWhileReading() async throws {
         try await withStage { stage in
-            try await stage.repository.create()
+            try stage.copyEmptyRepository()
             let disk = try Self.randomDisk(mebibytes: 8)
             let half = Array(disk.prefix(Self.piece))
             for (second, bytes) in [disk, half].enumerated() { _ = try await add(bytes, to: stage, at: Self.night + Double(second)) }

@@ -56,7 +56,7 @@ extension RepositoryTests {
     @Test("backups of a 4 TiB thin disk read only new data, once, and restic alone restores them")
     func sparse() async throws {
         try await withStage { stage in
-            try await stage.repository.create()
+            try stage.copyEmptyRepository()
             let (size, step, cluster): (UInt64, UInt64, UInt64) = (4 << 40, 100 << 30, Self.cluster)
             var clusters: [UInt64: UInt8] = [:]
             for index in 1...UInt64(32) { clusters[index * (step + cluster)] = UInt8(index) }
@@ -94,7 +94,7 @@ extension RepositoryTests {
     @Test("a backup without a piece table is restored and continued incrementally")
     func legacyParent() async throws {
         try await withStage { stage in
-            try await stage.repository.create()
+            try stage.copyEmptyRepository()
             _ = try await shell(
                 #"""
                 set -e; mkdir -p \#(stage.folder)/old/root/0000; cd \#(stage.folder)/old; echo 'name: web1' >vm.yaml

@@ -4,6 +4,7 @@ import Foundation
 import NBDClient
 import Restic
 import Subprocess
+import TestSupport
 import Testing
 
 /// Goal: a disk comes back byte for byte, also with restic and tar alone, and what has not changed is not stored again.
@@ -28,6 +29,14 @@ struct RepositoryTests {
         var folder: String
         var repository: ResticRepository
         var stranger: ResticRepository
+
+        /// Replaces `create()`. `restic init` makes a key that costs each restic call half a second, and this one has scrypt's N=16.
+        func copyEmptyRepository() throws {
+            try FileManager.default.copyItem(atPath: Checkout.url("Tests/ResticTests/EmptyRepository").path, toPath: repository.location)
+            for name in ["data", "index", "locks", "snapshots"] {
+                try FileManager.default.createDirectory(atPath: repository.location + "/" + name, withIntermediateDirectories: false)
+            }
+        }
     }
     func withStage(_ body: (Stage) async throws -> Void) async throws {
         let folder = "/tmp/apus-restic-\(UUID().uuidString.prefix(8))"
@@ -121,7 +130,7 @@ struct RepositoryTests {
     @Test("a disk that cannot be read makes no backup, and keeps the ones before")
     func broken() async throws {
         try await withStage { stage in
-            try await stage.repository.create()
+            try stage.copyEmptyRepository()
             _ = try await add(Self.disk(1), to: stage, at: Date(timeIntervalSince1970: 1_800_000_000))
             let disk = MemoryDisk(Self.disk(2), failsAt: UInt64(4 * Self.piece))
             let socket = stage.folder + "/disk.sock"

@@ -54,18 +54,20 @@ struct ImageTests {
         #expect(twice.leftOut.contains { $0.contains("both use the source image /srv/slow.qcow2") })
     }
 
-    @Test(
-        "An image that holds less than its disk had is refused, and one that holds more is told",
-        arguments: [
-            (Data(count: 4 << 20), nil, 4), (Data(count: 4 << 20 - 512), "4193792 bytes", 0), (Data(count: 5 << 20), "5 MiB", 5),
-            (qcow2(4 << 20), nil, 4), (qcow2(3 << 20), "3 MiB", 0), (qcow2(1 << 30), "1 GiB", 1_024),
-            (Data("KDMV".utf8) + Data([1, 0, 0, 0, 0, 0, 0, 0, 0, 0x10]) + Data(count: 500), "2 MiB", 0),
-            (vhdx(4 << 20), nil, 4), (vhdx(3 << 20), "3 MiB", 0), (vhdx(1 << 30), "1 GiB", 1_024),
-            (Data(count: 4_096) + vhd(1 << 30), "1 GiB", 1_024), (vhd(4 << 20) + Data(count: 4_096) + vhd(4 << 20), nil, 4),
-            // Only the node that unpacks it knows.
-            (Data([0x1f, 0x8b, 0x08]), nil, 4),
-        ] as [(Data, String?, UInt64)])
-    func sizes(image: Data, told: String?, mebibytes: UInt64) throws {
+    private static let sizeCases: [(Data, String?, UInt64)] = [
+        (Data(count: 4 << 20), nil, 4), (Data(count: 4 << 20 - 512), "4193792 bytes", 0), (Data(count: 5 << 20), "5 MiB", 5),
+        (qcow2(4 << 20), nil, 4), (qcow2(3 << 20), "3 MiB", 0), (qcow2(1 << 30), "1 GiB", 1_024),
+        (Data("KDMV".utf8) + Data([1, 0, 0, 0, 0, 0, 0, 0, 0, 0x10]) + Data(count: 500), "2 MiB", 0),
+        (vhdx(4 << 20), nil, 4), (vhdx(3 << 20), "3 MiB", 0), (vhdx(1 << 30), "1 GiB", 1_024),
+        (Data(count: 4_096) + vhd(1 << 30), "1 GiB", 1_024), (vhd(4 << 20) + Data(count: 4_096) + vhd(4 << 20), nil, 4),
+        // Only the node that unpacks it knows.
+        (Data([0x1f, 0x8b, 0x08]), nil, 4),
+    ]
+
+    // The argument is an index, because Swift Testing would need seconds to encode an image.
+    @Test("An image that holds less than its disk had is refused, and one that holds more is told", arguments: sizeCases.indices)
+    func sizes(index: Int) throws {
+        let (image, told, mebibytes) = Self.sizeCases[index]
         var files = MemoryFiles("/srv/1.conf", "memory: 512\nscsi0: local:vm-1-disk-0,size=4M\n")
         files.contents["/srv/vm-1-disk-0"] = image
         let result = imported("/srv/1.conf", files)
