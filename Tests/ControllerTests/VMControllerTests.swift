@@ -274,6 +274,22 @@ struct VMControllerTests {
         }
     }
 
+    @Test("a paused guest is stopped at the pause limit, and boots again when quorum returns")
+    func pauseLimit() async throws {
+        try await withController { rig in
+            let qemu = try await rig.boot()
+            await rig.loseQuorum(.lost(since: .zero))
+            #expect(qemu.runState == "paused" && !qemu.process.hasEnded)
+            await rig.loseQuorum(.givenUp(after: 5))
+            await rig.reconcile()
+            #expect(await rig.node.launched.map(\.process.hasEnded) == [true])
+            await rig.open(epoch: 2)
+            await rig.controller.follow(.open)
+            await rig.reconcile()
+            #expect(await rig.node.launched.map(\.isRunning) == [false, true])
+        }
+    }
+
     @Test("a start request resumes a paused guest, but boots anew if its memory is older than its disks", arguments: [false, true])
     func startWhilePaused(isOutdated: Bool) async throws {
         try await withController { rig in

@@ -37,6 +37,13 @@ struct AcceleratorPreflightTests {
         #expect(Self.check(running: .tcg, from: emulating, to: Self.node("n2", .kvm)).first?.contains("with tcg") == true)
     }
 
+    @Test func destinationWithoutTheDisk() {
+        var blind = Self.node("n2", .kvm)
+        blind.disks = []
+        let reasons = Self.check(running: .kvm, from: Self.node("n1", .kvm), to: blind)
+        #expect(reasons.count == 1 && reasons.allSatisfy { $0.hasPrefix("n2 cannot access shared disk d.") }, "\(reasons)")
+    }
+
     @Test func failedKVM() {
         var failed = Self.node("n2", .kvm, receives: [])
         failed.accelerationProblem = "/dev/kvm does not exist"

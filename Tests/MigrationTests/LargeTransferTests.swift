@@ -10,7 +10,7 @@ import TestSupport
 import Testing
 
 /// Migrations of terabyte disks, and over several channels. Each test has its own lab.
-@Suite(.serialized, .timeLimit(.minutes(15)), .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
+@Suite(.serialized, .timeLimit(.minutes(15)), .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection, .exclusive))
 struct LargeTransferTests {
     @Test("A VM with a tracked 4 TiB disk is drained and migrates back with its bitmaps")
     func terabyteDisk() async throws {

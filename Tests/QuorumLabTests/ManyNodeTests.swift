@@ -14,7 +14,7 @@ import Testing
     .serialized, .cluster(nodes: 16, hasWitness: true), .enabled(if: geteuid() == 0, "The lab needs root."),
     .enabled(
         if: Extent.isFull || ProcessInfo.processInfo.activeProcessorCount >= 8,
-        "Needs a processor for every two nodes; APUS_CLUSTER=1 asks for it all the same."), .tags(.failureDetection))
+        "Needs a processor for every two nodes; APUS_CLUSTER=1 asks for it all the same."), .tags(.failureDetection, .exclusive))
 struct ManyNodeTests {
     @Test("they stay, and go on when one is lost")
     func formAndStay() async throws {

@@ -4,11 +4,12 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
 @testable import ClusterTesting
 
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .timeLimit(.minutes(20)))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .timeLimit(.minutes(20)), .tags(.stepPerTest))
 struct SiteFailoverTests {
     @Test("A failover during a link outage supersedes the running copy, and the failback keeps its writes")
     func linkOutage() async throws {

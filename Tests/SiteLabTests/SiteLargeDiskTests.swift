@@ -11,7 +11,7 @@ import Testing
 
 /// Goal: every operation preserves the data of a 16 TiB disk, and none depends on a large system disk.
 /// Method: the disk has more data than fits into a state directory. The guest overwrites that data and allocates new blocks.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection, .stepPerTest))
 struct SiteLargeDiskTests {
     @Test("A writing VM with 16 TiB survives snapshot, backup, replication, migration, failover and restore", .timeLimit(.minutes(30)))
     func lifecycle() async throws {

@@ -9,7 +9,7 @@ import Testing
 @testable import ClusterTesting
 
 /// Injects a fault at each step of a live move. The VM must end up at exactly one site, with every write.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection, .stepPerTest))
 struct SiteMoveFaultTests {
     private static let beforeRelease = ["site-prepared", "site-stopped", "site-sent"]
     private static let afterRelease = ["site-released", "site-acquired"]

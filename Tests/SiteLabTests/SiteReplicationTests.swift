@@ -10,7 +10,7 @@ import Testing
 @testable import ClusterTesting
 
 /// Goal: after any event at the first site, the next cycle makes the replica equal to the VM, and sends only the differences.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection, .stepPerTest))
 struct SiteReplicationTests {
     @Test("Replication continues after an outage, a resize, restarts, a migration and a node failure", .timeLimit(.minutes(20)))
     func continuity() async throws {

@@ -40,9 +40,10 @@ struct MachineTests {
         try await checkJournal(machine)
     }
 
+    // VMControllerTests/pauseLimit covers the late case in the standard set.
     @Test(
         "no side has quorum: guests are paused, and run on when it is back in time, or are started again", .timeLimit(.minutes(5)),
-        arguments: ["in time", "late"])
+        arguments: TestPart.of(["in time", "late"]))
     func nobodyHasQuorum(back: String) async throws {
         let machine = try MachinesTrait.get()
         try await machine.makeWhole()
