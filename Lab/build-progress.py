@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""build-progress.py CACHE CHECKOUT [--build-tests] - filters the output of `swift build`, and prints its progress with an estimate.
+"""build-progress.py CACHE CHECKOUT main|test - filters the output of `swift build`, and prints its progress with an estimate.
 
 SwiftPM's own counter says little, because most of its steps are small C files, and most of the time goes to a few large modules.
 """
@@ -45,16 +45,16 @@ def estimate(costs: dict[str, float], seconds: float) -> str:
     done, total = sum(cost for path, cost in costs.items() if os.path.exists(path)), sum(costs.values())
     if not 0.05 * total < done < total:
         return ""
-    return f", {100 * done / total:.0f}% done, about {max(1, round(seconds * (total - done) / done / 60))} min left"
+    return f", {int(100 * done / total)}% done, about {max(1, round(seconds * (total - done) / done / 60))} min left"
 
 
-def main(cache: Path, checkout: str, has_tests: bool) -> None:
+def main(cache: Path, checkout: str, goal: str) -> None:
     began = compiling = printed = time.monotonic()
     costs = None
     for line in sys.stdin:
         now, step = time.monotonic(), STEP.match(line)
         if step and costs is None and "plugin" not in line:
-            compiling, costs = now, missing_products(cache, "test" if has_tests else "main")
+            compiling, costs = now, missing_products(cache, goal)
         if step and now - printed >= INTERVAL_SECONDS:
             minutes, seconds = divmod(int(now - began), 60)
             print(f"Building for {minutes}:{seconds:02}{estimate(costs or {}, now - compiling)}: {os.path.basename(step[1])}", flush=True)
@@ -64,4 +64,4 @@ def main(cache: Path, checkout: str, has_tests: bool) -> None:
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]), sys.argv[2], has_tests="--build-tests" in sys.argv)
+    main(Path(sys.argv[1]), sys.argv[2], sys.argv[3])

@@ -14,9 +14,10 @@ set -euo pipefail
 umask 022
 cd "$(dirname "$(realpath "$0")")/.."
 checkout=$PWD
-swift=${SWIFT:-swift}
-options=()
 die() { echo "Lab/build.sh: $*" >&2; exit 1; }
+swift=$(command -v "${SWIFT:-swift}") || die "Swift is not installed, or not in PATH; see https://www.swift.org/install/linux/"
+tools=$(dirname "$(realpath "$swift")")
+options=()
 
 # has_changed FILE - stores standard input in FILE.new. Succeeds if it differs from FILE.
 has_changed() { cat >"$1.new" && ! cmp --silent "$1" "$1.new"; }
@@ -44,8 +45,7 @@ remove_stale_products() {
 
 # precompile_header BUILD [OPTIMIZATION] - the two copies of BoringSSL spend half of their compile time in the same standard headers.
 precompile_header() {
-  local clang header=$1/standard-library${2:-}.h compiler
-  clang=$(dirname "$(realpath "$(command -v "$swift")")")/clang
+  local clang=$tools/clang header=$1/standard-library${2:-}.h compiler
   [ -z "${CC:-}" ] && [ -x "$clang" ] || return 0
   compiler=("$clang" -std=c++17 -fblocks -fPIC "${@:2}")
   [ -s "$header" ] ||
@@ -96,7 +96,7 @@ copy_sources() {
   fi
 }
 
-# publish KINDS - links the products of this build into a directory of the checkout's own, which builds of other checkouts do not change.
+# publish GOAL - links the products of this build into a directory of the checkout's own, which builds of other checkouts do not change.
 publish() {
   local programs other product
   # The lab finds its scripts and the console's pages above the programs.
@@ -104,18 +104,19 @@ publish() {
   programs=$root/programs/$(sha256sum <<<"$checkout" | cut -c 1-12)
   mkdir -p "$programs/debug" "$checkout/.build"
   ln -sfn -t "$programs" "$checkout/Lab" "$checkout/Web"
-  grep -A 3 -E "^  \"C\..*\.($1)\":" "$cache/build/debug.yaml" | grep -oP '^ *outputs: \["\K[^"]+' | while read -r product; do
-    [ "$product" -ef "$programs/debug/${product##*/}" ] || ln -f "$product" "$programs/debug/"
+  # The cache also has products of other builds, so the list comes from the build plan.
+  grep "^  \"$1\":" "$cache/build/debug.yaml" | grep -oP '<\K[^<]+-debug\.(exe|test)(?=>)' |
+    sed -E 's/-[^-]+-[^-]+-linux-[^-]+-debug//; s/\.exe$//; s/\.test$/.xctest/' | while read -r product; do
+    [ "$cache/build/debug/$product" -ef "$programs/debug/$product" ] || ln -f "$cache/build/debug/$product" "$programs/debug/"
   done
   ln -sfn "$programs/debug" "$checkout/.build/debug"
 }
 
 build_in_cache() {
-  local kinds=exe option
+  local goal=main option environment
   open_cache
   if { grep -F '.package(' Package.swift || :; "$swift" --version 2>&1; } | has_changed "$root/debug.key"; then rm -rf "$cache"; fi
   mv "$root/debug.key"{.new,}
-  [ $# = 0 ] || kinds='exe|test'
   if [ "${1:-}" = --build-tests ]; then copy_sources; else copy_sources "$@"; fi
   cd "$cache/source"
   remove_stale_products "$cache/build" debug
@@ -125,11 +126,16 @@ build_in_cache() {
   fi
   options+=(-Xswiftc -use-ld=lld --disable-index-store -debug-info-format none)
   precompile_header "$cache/build"
-  [ $# = 0 ] || options+=(--build-tests)
-  "$swift" build --scratch-path "$cache/build" "${options[@]}" 2>&1 9>&- |
-    "$checkout/Lab/build-progress.py" "$cache" "$checkout" ${1:+--build-tests} ||
+  [ $# = 0 ] || { options+=(--build-tests); goal="test"; }
+  # SwiftPM evaluates all manifests again if any variable has changed, which takes 20 s.
+  environment=("PATH=$tools:/usr/local/bin:/usr/bin:/bin")
+  for option in $(compgen -e | grep -xiE 'HOME|CC|CXX|LD_LIBRARY_PATH|.*_proxy|(GIT_CONFIG|GIT_SSL|SSL|SWIFTLY|XDG_C).*'); do
+    environment+=("$option=${!option}")
+  done
+  env -i "${environment[@]}" "$swift" build --scratch-path "$cache/build" "${options[@]}" 2>&1 9>&- |
+    "$checkout/Lab/build-progress.py" "$cache" "$checkout" "$goal" ||
     die "the build failed. If the errors are not in your code, the cache may be damaged: run \`make clean\`."
-  publish "$kinds"
+  publish "$goal"
 }
 
 case ${1:-} in

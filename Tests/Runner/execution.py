@@ -56,8 +56,9 @@ def judge(expected: list[str], exit_code: int, events: list[dict[str, Any]], sta
         elif event["kind"] == "testEnded":
             ended.add(test)
         elif event["kind"] == "testSkipped":
-            skipped.update(each for each in expected if each == test or each.startswith(test + "/"))
-            result.messages.append(text)
+            if affected := {each for each in expected if each == test or each.startswith(test + "/")} - skipped:
+                skipped |= affected
+                result.messages.append(text)
         elif event["kind"] == "issueRecorded" and event["issue"].get("isFailure", not event["issue"]["isKnown"]):
             failed.add(test)
             place = event["issue"].get("sourceLocation", {})

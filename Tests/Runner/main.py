@@ -39,6 +39,10 @@ def select(set_name: str, names: list[str]) -> tuple[list[Step], int]:
             wanted = [test for test in tests if not names or any(steps.matches(name, test) for name in swift_names)]
             extended = steps.extended_tests(ROOT, tests, set(targets) if selected else built, targets)
             left_out = extended.intersection(wanted) if set_name == "standard" else set()
+            for name in swift_names:
+                named = {test for test in wanted if steps.matches(name, test)}
+                # A name that selects only extended tests asks for them.
+                left_out -= named if named <= extended else set()
             wanted = [test for test in wanted if test not in left_out]
             selected += steps.swift_steps(ROOT, targets, tests, tags, wanted, is_all=set_name == "extended")
     for name in swift_names:
