@@ -91,9 +91,8 @@ copy_sources() {
   mkdir -p "$cache/source"
   rsync --recursive --links --checksum --delete Sources Tests "$cache/source/"
   names=$(printf '"%s", ' "$@")
-  if { cat Package.swift; [ $# = 0 ] || echo "package.keepOnly([$names])"; } | has_changed "$cache/source/Package.swift"; then
-    mv "$cache/source/Package.swift"{.new,}
-  fi
+  { cat Package.swift; [ $# = 0 ] || echo "package.keepOnly([$names])"; } >"$cache/Package.swift"
+  rsync --checksum "$cache/Package.swift" "$cache/source/"
 }
 
 # publish GOAL - links the products of this build into a directory of the checkout's own, which builds of other checkouts do not change.

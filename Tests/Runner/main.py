@@ -15,7 +15,7 @@ import qualify
 import steps
 from execution import Result
 from keys import MANUAL, Keys
-from scheduler import cost_of, run_steps
+from scheduler import LIMIT_SECONDS, cost_of, run_steps
 from steps import Step, UsageError
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -56,11 +56,12 @@ def select(set_name: str, names: list[str]) -> tuple[list[Step], int]:
 
 def test(arguments: argparse.Namespace, logs: Path) -> bool:
     """Runs a set in this checkout."""
-    began = time.monotonic()
+    # The hashes come first, so that an edit during the build does not count as tested.
+    began, hashes = time.monotonic(), Keys(ROOT)
     selected, left_out = select(arguments.set, arguments.names)
     built = time.monotonic()
     history, recorded = ledger.Ledger(CACHE / "history.json"), budget.read_costs(ROOT)
-    hashes, earlier = Keys(ROOT), history.read()
+    earlier = history.read()
     keys = {step.name: hashes.of(step) for step in selected}
     pending = [step for step in selected if not arguments.changed or ledger.state(earlier.get(step.name), keys[step.name]) != "proven"]
     costs = {step.name: cost_of(step, earlier.get(step.name)) for step in pending} | {name: cost for name, (_, cost) in recorded.items()}
@@ -72,7 +73,8 @@ def test(arguments: argparse.Namespace, logs: Path) -> bool:
         history.add(step.name, result)
 
     print(f"Running {len(pending)} steps. The logs are in {logs}.", flush=True)
-    run_steps(pending, costs, keys, ROOT, logs, record)
+    # Only a qualification must be interruptible after 20 minutes, so the long sets may take longer on a slow host.
+    run_steps(pending, costs, keys, ROOT, logs, record, step_limit=LIMIT_SECONDS * (1 if arguments.set == "standard" else 3))
 
     if os.environ.get("SLOWEST") and results:
         subprocess.run([ROOT / "Lab/slowest.sh", os.environ["SLOWEST"], *logs.glob("*.log")], check=True, timeout=120)

@@ -10,12 +10,15 @@ from pathlib import Path
 
 import host
 from execution import Result, execute
-from steps import LIMIT, Step
+from steps import Step
 
-# The share of the CPUs that the running steps may be expected to use. The rest absorbs their bursts.
-LOAD_LIMIT = 0.85
+# The time limit of a step.
+LIMIT_SECONDS = 20 * 60
+# The expected load of the running labs, and of all running steps, as a share of the CPUs. Steps without a lab fill the gaps between the
+# bursts of the labs. They cannot starve a lab, because the kernel gives such a step one share of the CPUs, and a lab one for each daemon.
+LAB_LIMIT, LOAD_LIMIT = 0.8, 1.15
 # No step starts while processes wait for a CPU for more than this share of the time, whoever causes that load.
-PRESSURE_LIMIT = 0.5
+PRESSURE_LIMIT = 0.7
 
 
 @dataclass(frozen=True)
@@ -37,22 +40,28 @@ def cost_of(step: Step, last: Result | None) -> Cost:
     return Cost(step.minutes * 60, step.minutes * 60) if step.minutes else Cost(300, 150)
 
 
+def fit(steps: list[Step], costs: dict[str, Cost], cpus: float) -> bool:
+    """Whether these steps may run at the same time."""
+    return (
+        not any(step.exclusive for step in steps) and sum(costs[step.name].load for step in steps) <= cpus * LOAD_LIMIT
+        and sum(costs[step.name].load for step in steps if step.has_lab) <= cpus * LAB_LIMIT)
+
+
 def next_step(waiting: list[Step], running: list[Step], costs: dict[str, Cost], cpus: float, seconds_left: float) -> Step | None:
     """Returns the first step that can start now. An idle host takes any step that can finish in time."""
-    load = sum(costs[step.name].load for step in running)
     unfinished = {step.name for step in waiting + running}
     for step in waiting:
         cost = costs[step.name]
         if unfinished.intersection(step.needs) or (60 if step.resumable else cost.seconds) > seconds_left:
             continue
-        if not running or not any(each.exclusive for each in [step, *running]) and load + cost.load <= cpus * LOAD_LIMIT:
+        if not running or fit([step, *running], costs, cpus):
             return step
     return None
 
 
 def run_steps(
     steps: list[Step], costs: dict[str, Cost], keys: dict[str, str], root: Path, logs: Path, record: Callable[[Step, Result], None],
-    deadline: float = float("inf"),
+    deadline: float = float("inf"), step_limit: int = LIMIT_SECONDS,
 ) -> None:
     """Runs the steps in this order of priority, and records each attempt. A step that the monotonic `deadline` interrupts has none."""
     waiting, detector, repeated, total = list(steps), host.StallDetector(), set(), len(steps)
@@ -62,7 +71,7 @@ def run_steps(
 
     def work(step: Step) -> None:
         log = logs / f"{step.name.replace('/', '_')}{'.again' if step.name in repeated else ''}.log"
-        limit = max(1, int(min(LIMIT * 60, deadline - time.monotonic())))
+        limit = max(1, int(min(step_limit, deadline - time.monotonic())))
         try:
             finished.put((step, log, limit, execute(step, root, log, limit, detector, keys.get(step.name, ""))))
         except Exception as error:
@@ -90,7 +99,7 @@ def run_steps(
         if isinstance(result, Exception):
             raise result
         running.remove(step)
-        if result.verdict == "unfinished" and not step.resumable and limit == LIMIT * 60:
+        if result.verdict == "unfinished" and not step.resumable and limit == step_limit:
             result.verdict, result.failed = "failed", 1
         if result.verdict == "unfinished" and step.resumable or result.verdict == "inconclusive" and step.name not in repeated:
             repeated.add(step.name)

@@ -11,8 +11,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 BUNDLE = [".build/debug/apusPackageTests.xctest", "--testing-library", "swift-testing"]
-# The limit of one step, in minutes.
-LIMIT = 20
 # The inputs of every lab, besides the sources of the programs.
 LAB_INPUTS = ["Lab", "Web", "Packaging"]
 
@@ -146,7 +144,7 @@ def swift_steps(
 ) -> list[Step]:
     """Groups the selected tests into steps: one for each suite that has a lab or a tag, and one for the rest of each target.
 
-    With all cases (`is_all`), nested suites are steps too, so that each step fits into the limit.
+    With all cases (`is_all`), nested suites are steps too, so that each step fits into 20 minutes.
     """
     groups: dict[str, list[str]] = defaultdict(list)
     for test in selected:
