@@ -58,13 +58,16 @@ struct FailoverTests {
         let victim = other(holder)
         try await machine.bring(to: victim)
         let node = try machine.stage.node(victim)
+        let (lab, survivor) = (machine.stage.lab, try machine.stage.node(holder))
+        let keys = try await lab.registeredKeys(seenFrom: survivor)
         let frozen = node.member.processes
         for process in frozen { kill(process, SIGSTOP) }
+        defer { for process in frozen { kill(process, SIGCONT) } }
         let runs = try await eventually(within: Self.untilStarted) { try !machine.processes(on: holder).isEmpty }
-        if !runs {
-            for process in frozen { kill(process, SIGCONT) }
-            throw Unexpected(await machine.story())
-        }
+        if !runs { throw MissedDeadline(await machine.story()) }
+        // The journal does not always show a missing fence, because a node that thaws can stop its guest before the next write.
+        let remaining = try await lab.registeredKeys(seenFrom: survivor)
+        #expect(keys.count == 2 && remaining.count == 1 && remaining.isSubset(of: keys), "The frozen node can still write.")
         try await machine.waitForGuest()
         // All that its guest and its service had under way goes on from where it was.
         for process in frozen { kill(process, SIGCONT) }

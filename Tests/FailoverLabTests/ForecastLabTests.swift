@@ -78,13 +78,11 @@ struct ForecastLabTests {
         try await createVMs(on: n1, preferring: n2, in: stage)
         _ = try await forecast(of: n1, in: stage) { $0.map(\.destination) == [n2, n2] }
 
-        let (user, secret) = stage.lab.sanCredentials
-        let reserve = "./reserve iqn.2025-01.io.apus.lab:n1 iscsi://\(user)%\(secret)@\(LabNetwork.sanAddress)/\(stage.lab.sanTarget)/2"
-        try await run("cc -o reserve \(stage.lab.tools.scripts)/faults/reserve.c -liscsi; \(reserve) take", on: n1, in: stage)
+        try await stage.lab.reserve("take", on: stage.node(n1))
         _ = try await forecast(of: n1, in: stage) { $0.map(\.outcome) == [.down, .down] && $0[0].cause == .fencing }
 
         // This also removes the key of n2, which has no VM that would notice it.
-        try await run("\(reserve) clear", on: n1, in: stage)
+        try await stage.lab.reserve("clear", on: stage.node(n1))
         let forecast = try await forecast(of: n1, in: stage) { $0.map(\.destination) == [n2, n2] }
         try await stage.powerOff([n1])
         try await compare(forecast, seenFrom: n2, in: stage)
