@@ -110,14 +110,14 @@ simulate:
 	$(RELEASE_BUILD) --product apus-simulate
 	$(BUILD)/release/apus-simulate --storm $(or $(STORM),all) --seed $(or $(SEED),0) --seeds $(or $(SEEDS),$(if $(SEED),1,200)) --steps $(or $(STEPS),5000)
 
-# The compiler's packages come first. The others are installed during the build.
+# The compiler's packages come first. The others are installed during the build, through a pipe so that no dots disturb its output.
 DEMO_SETUP = Lab/setup.sh $(if $(filter ceph,$(STORAGE)),ceph-demo,demo)
 demo:
 ifdef BIN
 	@$(DEMO_SETUP)
 else
 	@Lab/setup.sh compiler
-	@{ $(DEMO_SETUP) && Lab/guest/build.sh; } >/dev/null & $(DEBUG_BUILD) PackagedPrograms; built=$$?; wait $$! && exit $$built
+	@bash -o pipefail -c '$(DEMO_SETUP) | cat && Lab/guest/build.sh >/dev/null' & $(DEBUG_BUILD) PackagedPrograms; built=$$?; wait $$! && exit $$built
 endif
 	KEEP=$(KEEP) STORAGE=$(STORAGE) BIN=$(or $(BIN),.build/debug) Lab/demo.sh
 

@@ -104,14 +104,14 @@ command -v apt-get >/dev/null || die "this is no Debian system; install by other
 if [ ${#missing[@]} != 0 ] || [ $lists = 0 ]; then
   log=$(mktemp); trap 'rm -f "$log"' EXIT
   export DEBIAN_FRONTEND=noninteractive
-  # quietly COMMAND... - its words into the log, and a dot every five seconds.
+  # quietly COMMAND... - its words into the log, and a dot every five seconds on a terminal.
   quietly() {
     "$@" >"$log" 2>&1 & local process=$! seconds=0
     while kill -0 $process 2>/dev/null; do
       sleep 1; seconds=$((seconds + 1))
-      [ $((seconds % 5)) != 0 ] || printf .
+      [ $((seconds % 5)) != 0 ] || [ ! -t 1 ] || printf .
     done
-    [ $seconds -lt 5 ] || echo
+    [ $seconds -lt 5 ] || [ ! -t 1 ] || echo
     wait $process
   }
   echo "make setup: installing ${#missing[@]} Debian packages and what they need, a minute or two: ${missing[*]:-only the package lists}"

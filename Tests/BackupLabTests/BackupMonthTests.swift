@@ -12,7 +12,7 @@ import Testing
 /// Goal: plans that nobody looks after keep what they are to keep, and what goes wrong on a night costs no earlier backup and stops no guest.
 ///
 /// Method: the clocks of the node services jump from night to night (libfaketime). Each new backup is read with restic and tar alone.
-@Suite(.enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
+@Suite(.enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection, .exclusive))
 struct BackupMonthTests {
     private enum Trouble { case nodeDies, serverIsFull, serverHangs }
     private static let troubles: [Int: Trouble] = [8: .nodeDies, 15: .serverIsFull, 22: .serverHangs]
