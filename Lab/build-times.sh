@@ -1,6 +1,6 @@
 #!/bin/bash
-# build-times.sh [FOLDER] - when the modules of the last whole build were compiled, in seconds since its begin: the longest first. FOLDER: the build cache
-cd "${1:-${APUS_BUILD_CACHE:-/var/cache/apus-build}/debug/build/debug}" || exit 1
+# build-times.sh [FOLDER] - when the modules of the last whole build were compiled, in seconds since its begin: the longest first. FOLDER: .build/objects
+cd "${1:-$(dirname "$0")/../.build/objects}" || exit 1
 find . -path './*.build/*' -name '*.o' -printf '%T@ %P\n' | sort -n | awk '
   NR == 1 { begin = $1 }
   {

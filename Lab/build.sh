@@ -29,7 +29,7 @@ remove_stale_products() {
   if {
     find Sources \( -name '*.h' -o -name '*.modulemap' \) -print0 | LC_ALL=C sort -z | xargs -0 -r sha256sum
     # The headers of Debian's packages. Other systems have no such list.
-    if command -v dpkg-query >/dev/null; then "$checkout/Lab/setup.sh" --versions compiler | grep -e -dev; fi
+    if command -v dpkg-query >/dev/null; then "$checkout/Lab/setup.sh" --versions compiler | sed -n '/-dev /p'; fi
   } | has_changed "$stamp"; then
     [ ! -e "$stamp" ] || echo "C headers have changed. Compiling all modules of Apus again."
     for list in "$1"/*-linux-*/"$2"/*.build/sources; do
@@ -109,6 +109,8 @@ publish() {
     [ "$cache/build/debug/$product" -ef "$programs/debug/$product" ] || ln -f "$cache/build/debug/$product" "$programs/debug/"
   done
   ln -sfn "$programs/debug" "$checkout/.build/debug"
+  # The objects of the latest build, from whichever checkout.
+  ln -sfn "$cache/build/debug" "$checkout/.build/objects"
 }
 
 build_in_cache() {

@@ -2,7 +2,8 @@
 # packages.sh - Debian packages of the debug build, for emulated hosts: made in a minute, and large. Users get those of `make package`.
 set -euo pipefail
 cd "$(dirname "$(realpath "$0")")/../.."
-build=$("${SWIFT:-swift}" build --show-bin-path)
+DEBUG_INFO='' Lab/build.sh PackagedPrograms
+build=.build/objects
 programs=$(mktemp -d); trap 'rm -rf "$programs"' EXIT
 # Swift's libraries are linked in, because the hosts have none.
 libraries=(Foundation FoundationInternationalization FoundationEssentials _FoundationICU _FoundationCollections _FoundationCShims CoreFoundation

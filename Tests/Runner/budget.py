@@ -6,7 +6,7 @@ from execution import Result
 from scheduler import Cost
 from steps import Step, replace_file
 
-# The CPU seconds that the recorded steps may use together. Two cores deliver that in about 15 minutes.
+# The CPU seconds that the recorded steps may use together. Two cores need a little over 15 minutes for that.
 BUDGET = 1600
 COSTS = "Tests/costs.txt"
 HEADER = "# Each step of `make test` on two cores: tests, seconds, CPU seconds and name. `make test RECORD=1` writes this file.\n"
