@@ -1,4 +1,7 @@
 import ClusterModel
+import Lab
+import LabTesting
+import NodeClient
 import Testing
 
 /// Plays one story on the lab of its suite.
@@ -9,6 +12,7 @@ func story(_ body: (ClusterStage) async throws -> Void) async throws {
     let stage = try ClusterStage.get()
     try await stage.heal()
     try await stage.settle()
+    try await stage.waitForDisks()
     let watch = PartitionWatch(stage)
     let writer = ChangeWriter(stage)
     var failure: (any Error)?
@@ -23,4 +27,20 @@ func story(_ body: (ClusterStage) async throws -> Void) async throws {
     if let failure { throw failure }
     try await stage.settle()
     try await writer.verify()
+}
+
+extension ClusterStage {
+    /// Waits until each node has read its disks. After an outage of the SAN, a node has its vote back before it has done that.
+    ///
+    /// A power cut during those reads would be a second, unplanned fault: tgt answers no other node while it has unsent data for a dead one.
+    fileprivate func waitForDisks() async throws {
+        guard lab.description.storage.hasSAN else { return }
+        for node in nodes {
+            // The request fails until the node has a new session.
+            let hasDisks = try await eventually(within: Self.patience) {
+                (try? await client(of: node).waiting(.seconds(30)).disks())?.isEmpty == false
+            }
+            if !hasDisks { throw MissedDeadline("\(node) does not see the disks of the SAN.") }
+        }
+    }
 }
