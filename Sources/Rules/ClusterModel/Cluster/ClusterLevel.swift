@@ -26,6 +26,7 @@
 /// - 19: failovers that await a commit, stale replicas, VM generation IDs, application-consistent points, scheduled rehearsals
 /// - 20: volumes on local disks and on Ceph
 /// - 21: disk buses, adapter models, network boot, templates, hot-add, warm imports
+/// - 22: failovers that end with the start, pending device changes, Secure Boot and the TPM as settings
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
@@ -53,6 +54,8 @@ extension ClusterState {
     public static let backendLevel = 20
     /// From here on VMs can have devices other than virtio, grow while they run, and be templates.
     public static let hardwareLevel = 21
+    /// From here on the log records the outcome of failovers and of requests to guests, and Secure Boot and the TPM are separate settings.
+    public static let outcomeLevel = 22
     /// How many extents a volume of this cluster can hold.
     public var extentLimit: Int { hasLevel(Self.volumeLevel) ? VolumeLimits.extentCount : VolumeLimits.legacyExtentCount }
     /// How long, in milliseconds, a new cluster writes nothing in clear to the witness although not all nodes have said what they understand.
