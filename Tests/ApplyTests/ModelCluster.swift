@@ -83,7 +83,8 @@ struct ModelCluster {
             (definition.cpuModel, definition.cpuFeatures) = ("x86-64-v3", (requested.cpuFeatures ?? []) + ["aes"])
         }
         definition.resolvePCILayout(default: .bridge)
-        if definition.isTrusted { definition.secureBootKeys = .of2023 }
+        definition.normalizeSecurity()
+        if definition.hasSecureBoot { definition.secureBootKeys = .of2023 }
         if definition.guest == .windows { definition.cdroms?.append(CDROMDrive(image: try ImageName("virtio-win"))) }
         for index in definition.disks.indices where definition.disks[index].byteCount == 0 { definition.disks[index].byteCount = 2 << 20 }
         let slot = OwnershipSlot(disk: DiskID("disk"), index: 0)

@@ -6,11 +6,14 @@
 --- {name: dc, memory: 64M, disks: [{name: root}], image: media, volume: csv1}
 --- {name: win, memory: 64M, guest: windows, cdrom: media, disks: [{name: c, size: 8M}]}
 --- {name: win, memory: 64M, guest: windows, cdrom: [media, empty], disks: [{name: c}], secureBootKeys: 2023, clock: utc, vnc: false}
+--- {name: win, memory: 64M, guest: windows, cdrom: [media, empty], disks: [{name: c}], secureBoot: false, tpm: true}
+--- {name: win, memory: 64M, guest: windows, cdrom: [media, empty], disks: [{name: c}], secureBoot: true, tpm: false}
 --- {name: old, memory: 64M, uuid: 2c1f7a90-0000-4000-8000-000000000001, disks: [{name: a, size: 8M}]}
 --- {name: vm, memory: 64M, uuid: 2c1f7a90-0000-4000-8000-000000000001, disks: [{name: a}]}
 --- {name: vm, memory: 96M, disks: [{name: a}], vcpus: 2, description: "Größe 🚀\nline 2", tags: [Shop, web]}
 --- {name: vm, memory: 64M, disks: [{name: a}], cpu: westmere, cpuFeatures: [aes], machine: pc-i440fx-7.2}
 --- {name: vm, memory: 64M, disks: [{name: a}], cpu: x86-64-v2, firmware: uefi, machine: pc-q35-7.2}
+--- {name: vm, memory: 64M, disks: [{name: a}], secureBoot: true, tpm: true}
 --- {name: vm, memory: 64M, disks: [{name: a}], pciLayout: bridge}
 --- {name: vm, memory: 64M, disks: [{name: a}], pciLayout: root-ports}
 --- {name: vm, memory: 64M, disks: [{name: a}], maxMemory: 1G, maxVcpus: 4}

@@ -42,7 +42,7 @@ struct DefinitionFormTests {
     @Test("Windows gets its firmware and a display by itself, and refuses a board without Secure Boot")
     func windows() throws {
         let definition = try VMDefinitionFile.parse("name: a\nmemory: 4GB\nguest: Windows\n", fileName: "a.yaml", newID: someID)
-        #expect(definition.guest == .windows && definition.isTrusted && definition.vnc && definition.level == 4)
+        #expect(definition.guest == .windows && definition.hasSecureBoot && definition.vnc && definition.level == 4)
         #expect(try VMDefinitionFile.parse(VMDefinitionFile.yaml(of: definition), fileName: "b") == definition)
         #expect(try #require(try VMDefinitionFile.change(definition, "guest", to: "none")).guest == nil)
         let renewed = try #require(try VMDefinitionFile.change(definition, "secureBootKeys", to: "2023"))
@@ -54,7 +54,7 @@ struct DefinitionFormTests {
         #expect(throws: DefinitionErrors.self) { try VMDefinitionFile.change(definition, "secureBootKeys", to: "2011") }
         let old = "name: a\nmemory: 4GB\nguest: windows\nmachine: pc-i440fx-7.2\n"
         #expect(throws: DefinitionErrors.self) { try VMDefinitionFile.parse(old, fileName: "a.yaml") }
-        #expect(try !VMDefinitionFile.parse(old + "firmware: bios\n", fileName: "a.yaml").isTrusted)
+        #expect(try !VMDefinitionFile.parse(old + "firmware: bios\n", fileName: "a.yaml").hasSecureBoot)
     }
 
     @Test("What is left out has a default; JSON is read alike")

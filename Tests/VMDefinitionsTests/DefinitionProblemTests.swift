@@ -65,7 +65,7 @@ struct DefinitionProblemTests {
                 "memory: 1 GiB\ncolour: red",
                 "3: \"colour\" is not a known field. Valid fields: name, uuid, description, tags, guest, memory, vcpus, cpu, "
                     + "cpuFeatures, machine, firmware, disks, cdrom, boot, networks, vnc, onCrash, clock, cloudInit, "
-                    + "secureBootKeys, backupFreeze, template, pciLayout, maxMemory, maxVcpus."
+                    + "secureBootKeys, backupFreeze, template, pciLayout, maxMemory, maxVcpus, secureBoot, tpm."
             ),
             (
                 "memory: 1 GiB\nfirmware: efi",

@@ -124,7 +124,7 @@ struct LibvirtTests {
         #expect((definition.memoryMiB, definition.vcpus) == (4_096, 4))
         #expect((definition.cpuModel, definition.machineType) == ("Skylake-Server-IBRS", "pc-q35-7.2"))
         #expect((definition.firmware, definition.vnc) == (.uefi, true))
-        #expect(definition.isTrusted)
+        #expect(definition.hasSecureBoot)
         // Its paths are those of its old host; the copies lie beside the description.
         #expect(definition.disks.map(\.name) == ["sda", "vda"])
         #expect(machine.images == ["sda": "/srv/windows.qcow2", "vda": "/srv/logs.qcow2"])

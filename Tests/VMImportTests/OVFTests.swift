@@ -83,7 +83,7 @@ struct OVFTests {
         let definition = machine.definition
         #expect(definition.name.rawValue == "web-mail")
         #expect((definition.memoryMiB, definition.vcpus, definition.firmware) == (8_192, 4, .uefi))
-        #expect(definition.isTrusted)
+        #expect(definition.hasSecureBoot)
         #expect(definition.disks.map(\.name) == ["disk1", "disk2"])
         #expect(definition.disks.map { $0.byteCount >> 30 } == [20, 1])
         // The second has no file: it is empty.

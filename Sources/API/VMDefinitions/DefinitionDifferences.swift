@@ -45,6 +45,7 @@ extension VMDefinition {
         (bare.disks, bare.interfaces, bare.cloudInit, bare.description) = ([], [], nil, nil)
         bare.freezesForBackup = nil
         bare.isTemplate = nil
+        (bare.secureBoot, bare.tpm) = (nil, nil)
         bare.pciLayout = definition.machineType.hasPrefix("pc-q35-") ? definition.pciLayout ?? .rootPorts : nil
         var scalars = VMDefinitionFile.yaml(of: bare).split(separator: "\n").compactMap { line -> (name: String, text: String)? in
             let parts = line.trimmingCharacters(in: .whitespaces).split(separator: ":", maxSplits: 1)
@@ -54,6 +55,7 @@ extension VMDefinition {
         // A definition file omits the default, which would be reported as "none".
         scalars.append((name: "backupFreeze", text: definition.freezesForBackup == false ? "false" : "true"))
         scalars.append((name: "template", text: definition.isTemplate == true ? "true" : "false"))
+        scalars += [("secureBoot", "\(definition.hasSecureBoot)"), ("tpm", "\(definition.hasTPM)")]
         for disk in definition.disks { if let limit = disk.limitText { scalars.append(("limit of disk \(disk.name)", limit)) } }
         for adapter in definition.interfaces {
             if let limit = adapter.limitText { scalars.append(("limit of network \(adapter.name)", limit)) }

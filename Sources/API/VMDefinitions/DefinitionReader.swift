@@ -35,7 +35,7 @@ package struct DefinitionReader {
                 "cdrom", "boot",
                 "networks", "vnc",
                 "onCrash", "clock",
-                "cloudInit", "secureBootKeys", "backupFreeze", "template", "pciLayout", "maxMemory", "maxVcpus",
+                "cloudInit", "secureBootKeys", "backupFreeze", "template", "pciLayout", "maxMemory", "maxVcpus", "secureBoot", "tpm",
             ] + additionalFields)
         guard let fields else { return nil }
         // A stand-in takes the place of what cannot be read, so that the rules can still judge the rest.
@@ -43,13 +43,16 @@ package struct DefinitionReader {
         let id = uuid(fields) ?? newID
         let guest = fields["guest"].flatMap { self.guest($0) }
         let freezesForBackup = fields["backupFreeze"].flatMap { boolean($0, path: "backupFreeze") } ?? true
+        let secureBoot = fields["secureBoot"].flatMap { boolean($0, path: "secureBoot") }
+        let tpm = fields["tpm"].flatMap { boolean($0, path: "tpm") }
+        let prefersUEFI = guest == .windows || secureBoot == true || tpm == true
         var definition = VMDefinition(
             name: name ?? VMName(unchecked: "x"), id: id,
             memoryMiB: memory(fields) ?? DefinitionRules.memoryMiB.lowerBound,
             vcpus: fields["vcpus"].flatMap { vcpus($0, path: "vcpus") } ?? 1,
             cpuModel: cpuModel(fields) ?? VMDefinitionFile.defaultCPUModel,
             machineType: text(fields, "machine")?.lowercased() ?? VMDefinitionFile.defaultMachineType,
-            firmware: fields["firmware"].flatMap { firmware($0) } ?? (guest == .windows ? .uefi : .bios),
+            firmware: fields["firmware"].flatMap { firmware($0) } ?? (prefersUEFI ? .uefi : .bios),
             disks: disks(fields), interfaces: interfaces(fields, machine: id),
             vnc: fields["vnc"].flatMap { boolean($0, path: "vnc") } ?? (guest == .windows),
             onCrash: fields["onCrash"].flatMap { crashPolicy($0) } ?? .restart,
@@ -59,6 +62,7 @@ package struct DefinitionReader {
             clock: fields["clock"].flatMap { clock($0) }, description: text(fields, "description"),
             tags: fields["tags"].flatMap { tags($0) }, secureBootKeys: fields["secureBootKeys"].flatMap { secureBootKeys($0) },
             freezesForBackup: freezesForBackup ? nil : false)
+        (definition.secureBoot, definition.tpm) = (secureBoot, tpm)
         definition.pciLayout = fields["pciLayout"].flatMap { pciLayout($0) }
         if fields["template"].flatMap({ boolean($0, path: "template") }) == true { definition.isTemplate = true }
         definition.boot = definition.boot?.map(definition.bootDevice)

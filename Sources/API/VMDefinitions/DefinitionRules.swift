@@ -63,14 +63,7 @@ public enum DefinitionRules {
                 "cpuFeatures[\(index)]", "\(quoted(feature)) is not a valid CPU feature. Use QEMU names such as aes, avx2 or pcid.")
         }
         found.add("machine", machineTypeProblem(definition.machineType))
-        if definition.isTrusted, !definition.machineType.hasPrefix("pc-q35-") {
-            found.add(
-                "machine",
-                "does not support Secure Boot. For Windows with firmware uefi, use pc-q35-VERSION. With bios, you can use any type.")
-        }
-        if definition.secureBootKeys != nil, !definition.isTrusted {
-            found.add("secureBootKeys", "applies only to VMs with Secure Boot (guest windows and firmware uefi). Omit the field.")
-        }
+        securityProblems(definition, into: &found)
         firmwareProblems(definition.firmware, into: &found)
         diskProblems(definition, mayLackSizes: mayLackSizes, into: &found)
         bootProblems(definition, into: &found)
@@ -78,6 +71,18 @@ public enum DefinitionRules {
         found.problems += deviceModelProblems(in: definition)
         found.problems += cloudInitProblems(in: definition)
         return found.problems
+    }
+
+    private static func securityProblems(_ definition: VMDefinition, into found: inout Findings) {
+        for (field, value) in [("secureBoot", definition.secureBoot), ("tpm", definition.tpm)] where value == true {
+            found.add(field, definition.firmware == .uefi ? nil : "requires UEFI. Set firmware to uefi, or set \(field) to no.")
+        }
+        if definition.hasSecureBoot, !definition.machineType.hasPrefix("pc-q35-") {
+            found.add("machine", "does not support Secure Boot. Use pc-q35-VERSION, or set secureBoot to no.")
+        }
+        if definition.secureBootKeys != nil, !definition.hasSecureBoot {
+            found.add("secureBootKeys", "applies only to VMs with Secure Boot. Omit the field, or set secureBoot to yes.")
+        }
     }
 
     private static func descriptionProblem(_ text: String) -> String? {

@@ -8,7 +8,7 @@ extension VMDefinitionFile {
         ("name", "web2"), ("description", "TEXT or none"), ("tags", "shop,web or none"), ("guest", "windows or none"), ("memory", "4GiB"),
         ("vcpus", "2"), ("maxMemory", "16GiB or none"), ("maxVcpus", "8 or none"), ("cpu", "best"),
         ("cpuFeatures", "aes,pcid or none"),
-        ("machine", "pc-q35-7.2"), ("pciLayout", "bridge or root-ports"), ("firmware", "uefi"),
+        ("machine", "pc-q35-7.2"), ("pciLayout", "bridge or root-ports"), ("firmware", "uefi"), ("secureBoot", "yes"), ("tpm", "yes"),
         ("vnc", "yes"), ("onCrash", "stop"), ("clock", "local"), ("secureBootKeys", "2023"), ("cdrom", "IMAGE,empty or none"),
         ("boot", "cdrom,root,network or none"), ("template", "yes"), ("backupFreeze", "no"),
         ("disk.NAME", "40GiB, 40GiB,thin or none"), ("network.NAME", "network:NETWORK, BRIDGE or none"), ("vlans.NAME", "20,30-39 or none"),
@@ -41,6 +41,7 @@ extension VMDefinitionFile {
         let plainKey = key.lowercased().filter { $0 != "-" }
         guard let field = settings.map(\.key).first(where: { $0.lowercased() == plainKey && !$0.contains(".") }) else { return nil }
         if ["maxMemory", "maxVcpus"].contains(field) { return try setMaximum(field, value, in: definition) }
+        if ["secureBoot", "tpm"].contains(field) { return try setSecurity(field, value, in: definition) }
         let lists = ["cdrom", "boot", "cpuFeatures", "tags"]
         let isNone = value.lowercased() == "none" && (lists.contains(field) || ["guest", "description"].contains(field))
         let list = value.split(separator: ",").map { doubleQuoted($0.trimmingCharacters(in: .whitespaces)) }.joined(separator: ", ")
@@ -48,6 +49,7 @@ extension VMDefinitionFile {
         // Whoever makes it another machine does not want to hear of its keys. The node gives one with Secure Boot those that it had.
         var definition = definition
         if ["guest", "firmware"].contains(field) { definition.secureBootKeys = nil }
+        if field == "firmware", value.lowercased() == "bios" { (definition.secureBoot, definition.tpm) = (nil, nil) }
         // A later setting can raise a maximum, so only the final definition is checked against it.
         let maximums = (definition.maxMemoryMiB, definition.maxVCPUs)
         (definition.maxMemoryMiB, definition.maxVCPUs) = (nil, nil)
@@ -68,6 +70,19 @@ extension VMDefinitionFile {
             // Lines mean nothing to whoever typed a setting.
             throw DefinitionErrors(error.problems.map { DefinitionProblem(field: $0.field, message: $0.message) })
         }
+    }
+
+    /// A later setting can select the firmware, so only the final definition is checked.
+    private static func setSecurity(_ field: String, _ value: String, in definition: VMDefinition) throws(DefinitionErrors) -> VMDefinition
+    {
+        let words = ["yes": true, "true": true, "on": true, "no": false, "false": false, "off": false]
+        guard let isOn = words[value.lowercased()] else {
+            throw DefinitionErrors([DefinitionProblem(field: field, message: "\(quoted(value)) is neither yes nor no.")])
+        }
+        var changed = definition
+        if field == "tpm" { changed.tpm = isOn } else { changed.secureBoot = isOn }
+        if !changed.hasSecureBoot { changed.secureBootKeys = nil }
+        return changed
     }
 
     private static func setMaximum(_ field: String, _ value: String, in definition: VMDefinition) throws(DefinitionErrors) -> VMDefinition {

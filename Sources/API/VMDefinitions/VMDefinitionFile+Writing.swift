@@ -64,6 +64,8 @@ extension VMDefinitionFile {
         lines.append("vnc: \(definition.vnc)")
         lines.append("onCrash: \(definition.onCrash.rawValue)")
         if definition.freezesForBackup == false { lines.append("backupFreeze: false") }
+        if let secureBoot = definition.secureBoot { lines.append("secureBoot: \(secureBoot)") }
+        if let tpm = definition.tpm { lines.append("tpm: \(tpm)") }
         if let keys = definition.secureBootKeys { lines.append("secureBootKeys: \(keys.rawValue)") }
         if let clock = definition.clock { lines.append("clock: \(clock.rawValue)") }
         if let cloudInit = definition.cloudInit { lines += self.lines(of: cloudInit) }

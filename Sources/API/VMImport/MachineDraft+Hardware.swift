@@ -38,7 +38,7 @@ extension MachineDraft {
                 (bus, reason) = (.sata, "because \(obstacle)")
             }
             definition.disks[index].effectiveBus = bus
-            if bus == .ide, !definition.isTrusted { definition.machineType = Self.machineType(like: "pc") }
+            if bus == .ide, !definition.hasSecureBoot { definition.machineType = Self.machineType(like: "pc") }
             selections.append((definition.disks[index].name, "\(bus.rawValue), \(reason)"))
         }
         var messages = Self.summary(of: selections, noun: "Disk")
@@ -64,7 +64,7 @@ extension MachineDraft {
     private static func obstacle(to bus: DiskBus, forDiskAt index: Int, in definition: VMDefinition) -> String? {
         if bus == .pvscsi, index == 0, definition.firmware == .uefi { return "the UEFI firmware cannot boot from PVSCSI" }
         guard bus == .ide else { return nil }
-        if definition.isTrusted { return "VMs with Secure Boot have no IDE controller" }
+        if definition.hasSecureBoot { return "VMs with Secure Boot have no IDE controller" }
         // Only the boot disk justifies an older chipset.
         if index > 0, definition.machineType.hasPrefix("pc-q35-") { return "Q35 has no IDE controller" }
         let used = definition.ports(on: .ide).count + (definition.cloudInit == nil ? 0 : 1)

@@ -116,7 +116,7 @@ struct MachineDraft {
             interfaces: try interfaces(of: id, choices, &notes), vnc: vnc, onCrash: onCrash, guest: guest, clock: clock,
             description: description, tags: tags)
         definition.cloudInit = allowedCloudInit(definition, &notes)
-        if definition.isTrusted {
+        if definition.hasSecureBoot {
             // The only board with Secure Boot.
             definition.machineType = Self.machineType(like: "q35")
             notes.removeAll { $0 == Remarks.secureBoot }

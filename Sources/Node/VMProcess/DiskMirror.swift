@@ -31,7 +31,7 @@ package struct DiskMirror: Sendable {
         let (machine, isVariables) = (local.machine, disk == VirtualMachine.firmwareVariablesName)
         // The TPM state follows the variables at a multiple of 4 KiB, and another process writes it.
         copy = LiveCopy(of: source.bytes, to: destination.bytes, chunkSize: isVariables ? 4 << 10 : 64 << 10, timeout: timeout)
-        clientCount = isVariables && machine.definition.isTrusted ? 2 : 1
+        clientCount = isVariables && machine.definition.hasTPM ? 2 : 1
         bothLocations = .mirror(source.attachment, copy: destination.attachment)
         reopen = { try await local.reopen([disk], of: machine, [disk: $0], logger: logger) }
         // QEMU keeps reconnecting to the socket of an abandoned copy.

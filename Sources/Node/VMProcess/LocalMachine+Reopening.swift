@@ -37,7 +37,7 @@ extension LocalMachine {
     package func reopenFirmwareVariables(_ attachment: DiskAttachment, logger: Logger) async throws {
         try await monitor.reopen(
             DiskAttachment.firmwareVariablesNode, as: attachment.firmwareVariablesOptions, among: monitor.execute(.queryNamedBlockNodes))
-        guard machine.definition.isTrusted else { return }
+        guard machine.definition.hasTPM else { return }
         let daemon = try await QMPClient.connect(to: MachineTPM.storageSocket(in: process.folder), within: .seconds(5), logger: logger)
         do {
             let options = MachineTPM(beside: attachment, isIncoming: false).nodesOnVolume.opened

@@ -127,7 +127,7 @@ extension MachineService: PeerOperations {
 
     /// Files of the host that a machine's QEMU reads when it is built.
     private func filesToBoot(_ machine: VirtualMachine) -> [String] {
-        machine.definition.bootFiles + (machine.definition.isTrusted ? [MachineTPM.program] : [])
+        machine.definition.bootFiles + (machine.definition.hasTPM ? [MachineTPM.program] : [])
     }
 
     public func resumeIncoming(_ request: ResumeRequest) async throws(APIError) -> ResumeReply {

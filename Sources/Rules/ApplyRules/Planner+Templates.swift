@@ -23,6 +23,14 @@ extension Planner {
         if !target.desired.images.isEmpty { reject(source, "image", "cannot be combined with from. Specify only one of them.") }
         if new.firmware != template.firmware || new.guest != template.guest {
             reject(source, "firmware", "The fields firmware and guest must match the template. See: apus vm show \(name)")
+        } else {
+            // An omitted field means the default, which would silently differ from the template.
+            for (field, value, original) in [
+                ("secureBoot", new.hasSecureBoot, template.hasSecureBoot), ("tpm", new.hasTPM, template.hasTPM),
+            ]
+            where value != original && !source.has(field) {
+                reject(source, field, "is missing, and the template \(name) has \(field): \(original). Specify the value.")
+            }
         }
         for disk in template.disks where !new.disks.contains(where: { $0.name == disk.name }) {
             reject(source, "disks", "Disk \(disk.name) of the template \(name) is not listed. Add it.")

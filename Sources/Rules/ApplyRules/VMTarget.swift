@@ -55,7 +55,9 @@ extension VMDefinition {
         resolvePCILayout(default: old.pciLayout)
         // The owner keeps the bridge unless the request names the other layout.
         if old.hasPCIBridge, running.hasPCIBridge, pciLayout == nil, source.has("pciLayout") { pciLayout = .rootPorts }
-        if isTrusted { secureBootKeys = secureBootKeys ?? old.secureBootKeys ?? running.secureBootKeys }
+        if hasSecureBoot { secureBootKeys = secureBootKeys ?? old.secureBootKeys ?? running.secureBootKeys }
+        if requestsSecureBoot(after: running) { secureBootKeys = .of2023 }
+        normalizeSecurity()
         inheritCPU(from: old)
         for (index, disk) in disks.enumerated() {
             guard let existing = old.disks.first(where: { $0.name == disk.name }) ?? status.disk(named: disk.name) else { continue }

@@ -93,6 +93,10 @@ public struct ImportRequest: Hashable, Described {
     public var memoryMiB: Int?
     public var vcpus: Int?
     public var firmware: ImportFirmware?
+    /// Overrides the Secure Boot setting of the source.
+    public var secureBoot: Bool?
+    /// Overrides whether the VM has a TPM.
+    public var tpm: Bool?
     public var diskBus: DiskBus?
     public var adapterModel: AdapterModel?
     /// The value of ``VMInterface/link`` for each source network.
@@ -108,6 +112,8 @@ public struct ImportRequest: Hashable, Described {
         [
             "source": "ssh://USER@HOST/VM, or the absolute path of a file on the node, such as the path of an upload.",
             "isWarm": "Copy the disks while the source VM runs, and wait for a cutover. Requires an ssh:// source.",
+            "secureBoot": "Enable or disable Secure Boot. The default is the setting of the source.",
+            "tpm": "Add or omit a TPM. The default is the setting of the source.",
             "bridges": "Bridge or cluster network (network:NAME) for each source network.",
             "defaultBridge": "Bridge or cluster network for all other source networks.",
             "volume": "Label of the volume. The default is the volume with the most free space.",
@@ -137,6 +143,8 @@ public struct ImportPreview: Hashable, Described {
     public var hardware: [String] = []
     /// The settings that are omitted or changed.
     public var warnings: [String] = []
+    /// The warnings with their outcome and source keys; nil from a node with an older version.
+    public var findings: [ImportFinding]?
     /// Why the import would be rejected.
     public var problems: [String] = []
 
@@ -148,6 +156,7 @@ public struct ImportPreview: Hashable, Described {
             "definition": "A disk of size 0 gets the size of its image.", "sourceState": "Absent for a file.",
             "images": "Source path of each disk.", "hardware": "Selected disk buses and adapter models, with reasons.",
             "warnings": "Settings that are omitted or changed.", "problems": "Why the import would be rejected. Empty if it can start.",
+            "findings": "The warnings with their outcome. Every setting of the source that is not listed here is carried over.",
         ]
     }
 }
@@ -190,6 +199,16 @@ public struct CancelImportRequest: Hashable, Described {
 }
 
 extension ImportPhase: Described {}
+extension ImportOutcome: Described {}
+
+extension ImportFinding: Described {
+    public static var notes: [String: Note] {
+        [
+            "outcome": "What happens to the settings. Ignored settings have no effect on the guest.",
+            "settings": "Keys in the source. A key includes all keys below it.",
+        ]
+    }
+}
 
 /// The state of an import.
 public struct ImportStatus: Hashable, Described {

@@ -43,6 +43,8 @@ extension VMDefinition: Described {
             "description": "Free-text description of the VM.",
             "tags": "Tags for finding VMs. Tags are not case-sensitive.",
             "guest": "Guest operating system, if it needs specific virtual devices.",
+            "secureBoot": "Whether UEFI enforces Secure Boot. Absent means true for Windows with UEFI, and false for other VMs.",
+            "tpm": "Whether a UEFI VM has a TPM 2.0. Absent means true for Windows with UEFI, and false for other VMs.",
             "secureBootKeys": """
             Secure Boot keys that the firmware trusts in addition to Microsoft's 2011 keys. New VMs get this setting \
             automatically and keep it.

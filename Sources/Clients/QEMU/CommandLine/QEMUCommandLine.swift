@@ -68,7 +68,7 @@ public struct UEFIFirmware: Hashable, Sendable {
     public static let trusted = UEFIFirmware(
         codePath: FirmwarePath.secureBoot, variablesTemplatePath: "/usr/share/OVMF/OVMF_VARS_4M.ms.fd")
     /// What a machine is built with.
-    public init(for definition: VMDefinition) { self = definition.isTrusted ? .trusted : UEFIFirmware() }
+    public init(for definition: VMDefinition) { self = definition.hasSecureBoot ? .trusted : UEFIFirmware() }
 }
 
 /// Why no command line can be built. Nothing was started.
@@ -160,7 +160,7 @@ private struct Builder {
         for (index, drive) in (definition.cdroms ?? []).enumerated() { try add(drive, index) }
         if host.seed != nil { addSeed() }
         if definition.guest == .windows { addTablet() }
-        if definition.isTrusted { try addTPM() }
+        if definition.hasTPM { try addTPM() }
         if layout != .basic { try addWatchers() }
         if layout >= .pluggable { for port in places.pluggablePorts where !ports.contains(port) { add(port: port) } }
         if layout >= .wakeful { for state in ["s3", "s4"] { add("-global", HardwareLayout.disabling(state, places)) } }
@@ -197,12 +197,12 @@ private struct Builder {
     // MARK: Board, processors, memory
 
     private mutating func addMachine() {
-        let (isWindows, isTrusted, hasKVM) = (definition.guest == .windows, definition.isTrusted, host.acceleration == .kvm)
+        let (isWindows, hasSecureBoot, hasKVM) = (definition.guest == .windows, definition.hasSecureBoot, host.acceleration == .kvm)
         // Secure Boot needs a mode of the processor in which only firmware may write the variables.
         var board = keyvalText(definition.machineType) + ",memory-backend=pc.ram,dump-guest-core=off,usb=off,vmport=off"
-        board += isTrusted ? ",smm=on" : ",smm=off"
-        if isTrusted { add("-global", "driver=cfi.pflash01,property=secure,value=on") }
-        if isTrusted, layout < .wakeful { add("-global", "ICH9-LPC.disable_s3=1") }
+        board += hasSecureBoot ? ",smm=on" : ",smm=off"
+        if hasSecureBoot { add("-global", "driver=cfi.pflash01,property=secure,value=on") }
+        if hasSecureBoot, layout < .wakeful { add("-global", "ICH9-LPC.disable_s3=1") }
         // Windows reads such a timer all the time, which costs a virtual machine more than it gives.
         if isWindows { board += ",hpet=off" }
         if definition.firmware == .uefi { board += ",pflash0=firmware-code,pflash1=firmware-variables" }
@@ -270,7 +270,7 @@ private struct Builder {
         case .bios: break
         case .uefi:
             guard let variables = host.firmwareVariables else { throw .noFirmwareVariables(definition.name) }
-            let code = definition.isTrusted ? UEFIFirmware.trusted.codePath : host.uefi.codePath
+            let code = definition.hasSecureBoot ? UEFIFirmware.trusted.codePath : host.uefi.codePath
             add(blockNode: ["driver": "file", "node-name": "firmware-code-file", "filename": .text(code), "read-only": true])
             add(blockNode: ["driver": "raw", "node-name": "firmware-code", "file": "firmware-code-file", "read-only": true])
             // The extent is rounded up to whole MiB; the flash chip is not.

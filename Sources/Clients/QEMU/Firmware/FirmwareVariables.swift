@@ -76,19 +76,39 @@ public struct FirmwareVariables: Hashable, Sendable {
     /// - Returns: What to write, in this order; empty where there is no such variable.
     mutating func set(_ variable: Variable, to value: [UInt8]) throws(FirmwareVariablesError) -> [Change] {
         guard let old = record(of: variable) else { return [] }
-        let start = all().last?.end ?? records.lowerBound
         // All but state and length as it was: who may change it, and since when.
         var new = Array(bytes[old.start..<old.start + Self.headerLength])
-        new[2] = State.begun
         new.replaceSubrange(40..<44, with: withUnsafeBytes(of: UInt32(value.count).littleEndian, Array.init))
-        new += old.name + value
-        new += [UInt8](repeating: 0xff, count: (4 - new.count % 4) % 4)
+        let added = try append(new + old.name + value)
+        let states = [(old.start, State.leaving), (added.offset, State.valid), (old.start, State.deleted)]
+        return [added] + states.map { write([$1], at: $0 + 2) }
+    }
+
+    /// Adds a variable with the attributes and the value that it has in another store.
+    mutating func copy(_ variable: Variable, from other: FirmwareVariables) throws(FirmwareVariablesError) -> [Change] {
+        guard let record = other.record(of: variable) else { throw .unknownFormat }
+        let added = try append(Array(other.bytes[record.start..<record.value.endIndex]))
+        return [added, write([State.valid], at: added.offset + 2)]
+    }
+
+    /// Changes a variable of one byte in place, which is atomic and also works in a full store.
+    mutating func overwrite(_ variable: Variable, with byte: UInt8) -> [Change] {
+        guard let value = record(of: variable)?.value, value.count == 1, value.first != byte else { return [] }
+        return [write([byte], at: value.startIndex)]
+    }
+
+    /// Adds a record that is not valid yet.
+    private mutating func append(_ record: [UInt8]) throws(FirmwareVariablesError) -> Change {
+        let start = all().last?.end ?? records.lowerBound
+        var new = record + [UInt8](repeating: 0xff, count: (4 - record.count % 4) % 4)
+        new[2] = State.begun
         guard start + new.count <= records.upperBound else { throw .full(start + new.count - records.upperBound) }
-        return [(start, new), (old.start + 2, [State.leaving]), (start + 2, [State.valid]), (old.start + 2, [State.deleted])].map {
-            offset, part in
-            bytes.replaceSubrange(offset..<offset + part.count, with: part)
-            return Change(offset: offset, bytes: part)
-        }
+        return write(new, at: start)
+    }
+
+    private mutating func write(_ part: [UInt8], at offset: Int) -> Change {
+        bytes.replaceSubrange(offset..<offset + part.count, with: part)
+        return Change(offset: offset, bytes: part)
     }
 
     private func record(of variable: Variable) -> Record? {
@@ -130,6 +150,12 @@ struct Variable: Hashable, Sendable {
     static let exchangeKeys = Variable("KEK", "8be4df61-93ca-11d2-aa0d-00e098032b8c")
     /// Whose programs start.
     static let trusted = Variable("db", "d719b2cb-3d3a-4596-a3bc-dad00e67656f")
+    /// The revoked signatures.
+    static let forbidden = Variable("dbx", "d719b2cb-3d3a-4596-a3bc-dad00e67656f")
+    /// The key that authorizes changes to ``exchangeKeys``. The firmware enforces nothing without it.
+    static let platformKey = Variable("PK", "8be4df61-93ca-11d2-aa0d-00e098032b8c")
+    /// The switch of EDK II: 1 enforces the enrolled keys.
+    static let secureBootSwitch = Variable("SecureBootEnable", "f0a30bc7-af08-4556-99c4-001009c93a44")
 }
 
 enum GUID {

@@ -111,8 +111,8 @@ package actor MachineMaker: MachinePart {
         if definition.isTemplate == false { definition.isTemplate = nil }
         try await choosePCILayout(of: &definition, copying: parts == nil ? original?.machine.definition : request.definition)
         // A copy has the variables of its original.
-        if definition.isTrusted, parts?.variables == nil {
-            if let original {
+        if definition.hasSecureBoot, parts?.variables == nil {
+            if let original, !request.definition.requestsSecureBoot(after: original.machine.definition) {
                 definition.secureBootKeys = original.machine.definition.secureBootKeys
             } else {
                 definition.secureBootKeys = await newestKeys
@@ -266,6 +266,9 @@ package actor MachineMaker: MachinePart {
             try await bytes.synchronize()
         } else {
             try await writeFirmwareVariables(to: variables, of: machine.definition)
+        }
+        if let original, let change = await secureBootChange(from: original.machine.definition, to: machine.definition) {
+            try await apply(change, toVariablesIn: variables)
         }
     }
 }

@@ -44,10 +44,12 @@ package enum Reconfiguration {
         for (index, disk) in wanted.disks.enumerated() where disk.isThin == nil {
             wanted.disks[index].isThin = inLog.machine.storedDisk(disk.name)?.isThin
         }
-        if wanted.isTrusted {
+        if wanted.hasSecureBoot {
             // Enrolled keys stay enrolled. Keys that are only pending can be dropped.
             wanted.secureBootKeys = wanted.secureBootKeys ?? current.secureBootKeys
-            if inLog.machine.firmwareVariables == nil { wanted.secureBootKeys = await vm.newestKeys }
+            if inLog.machine.firmwareVariables == nil || request.definition.requestsSecureBoot(after: current) {
+                wanted.secureBootKeys = await vm.newestKeys
+            }
         }
         if wanted.isTemplate == false { wanted.isTemplate = nil }
         let isActive = vm.process != nil || inLog.isActive
@@ -89,7 +91,7 @@ package enum Reconfiguration {
         do {
             // Unplug first: the destination of a migration creates the devices that the configuration lists.
             if let local = vm.local { try await unplug(vm, missingIn: new, of: machine.definition, from: local) }
-            try await enrollKeys(vm, for: new, of: machine)
+            try await adaptVariables(vm, to: new, of: machine)
             try await Job.completing(Endpoints.changeMachine.description, subject: transaction.name) {
                 try await vm.registry.settle(
                     transaction.commands(for: machine), if: transaction.preconditions, requestedBy: vm.requester,
@@ -116,6 +118,9 @@ package enum Reconfiguration {
                 }
                 vm.local?.invalidateDevices()
                 try await vm.followDefinition()
+                if new.hasSecureBoot != machine.definition.hasSecureBoot {
+                    try await adaptVariables(vm, to: machine.definition, of: machine.redefined(as: new))
+                }
             } catch { vm.log("failed to roll back a change", error, .error) }
             throw error
         }
@@ -228,16 +233,16 @@ package enum Reconfiguration {
 
     /// Makes a definition current. Disks that it does not list are kept as detached disks.
     private static func store(_ vm: isolated some VMHandle, _ definition: VMDefinition, of machine: VirtualMachine) async throws {
-        try await enrollKeys(vm, for: definition, of: machine)
+        try await adaptVariables(vm, to: definition, of: machine)
         try await vm.commit(machine.redefined(as: definition))
     }
 
-    private static func enrollKeys(_ vm: isolated some VMHandle, for definition: VMDefinition, of machine: VirtualMachine) async throws {
-        if definition.secureBootKeys != nil, machine.definition.secureBootKeys == nil, let variables = machine.firmwareVariables {
-            // A running QEMU caches the variables and would overwrite the new ones.
-            if let process = vm.process { throw vm.error(.refused, vm.silence(of: process)) }
-            try await vm.trustNewKeys(in: variables)
-        }
+    private static func adaptVariables(_ vm: isolated some VMHandle, to definition: VMDefinition, of machine: VirtualMachine) async throws {
+        guard let variables = machine.firmwareVariables, let change = await vm.secureBootChange(from: machine.definition, to: definition)
+        else { return }
+        // A running QEMU caches the variables and would overwrite the new ones.
+        if let process = vm.process { throw vm.error(.refused, vm.silence(of: process)) }
+        try await vm.apply(change, toVariablesIn: variables)
     }
 
     package static func rename(_ vm: isolated some VMHandle, to new: VMName) async throws {
@@ -267,10 +272,16 @@ package enum Reconfiguration {
         }
         if var planned = inLog.planned {
             do { try await store(vm, planned, of: inLog.machine) } catch let problem as FirmwareVariablesError {
+                let change = await vm.secureBootChange(from: inLog.machine.definition, to: planned)
+                let action = change?.isEnabled.map { $0 ? "enable Secure Boot in" : "disable Secure Boot in" }
                 vm.recordEvent(
-                    vm.name, "Failed to add the newer Microsoft Secure Boot keys to the firmware of \(vm.name): \(problem)", .warning)
+                    vm.name, "Failed to \(action ?? "add the newer Microsoft Secure Boot keys to") the firmware of \(vm.name): \(problem)",
+                    .warning)
+                // The definition must not claim what the firmware does not enforce.
                 planned.secureBootKeys = nil
-                try await store(vm, planned, of: inLog.machine)
+                if change?.isEnabled == true { planned.secureBoot = false }
+                planned.normalizeSecurity()
+                try await vm.commit(inLog.machine.redefined(as: planned))
             }
         } else if inLog.machine != machine {
             try vm.update { $0.machine = inLog.machine }

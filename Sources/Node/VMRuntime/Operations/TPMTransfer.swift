@@ -14,7 +14,7 @@ package enum TPMTransfer {
     ///
     /// Only once the machine is this node's. A machine runs also when that fails: its TPM works, and this is done at the next look.
     package static func settleTPM(_ vm: isolated some VMHandle, _ local: LocalMachine) async {
-        guard local.machine.definition.isTrusted, await local.mayNeed(.settledTPM) else { return }
+        guard local.machine.definition.hasTPM, await local.mayNeed(.settledTPM) else { return }
         do {
             try await bringTPMState(vm, of: local, isOwner: true)
             await local.note(.settledTPM, isMet: true)

@@ -45,6 +45,7 @@ extension MachinePart {
             definition.interfaces[index].hasMACFilter = nil
         }
         definition.normalizeDeviceModels()
+        definition.normalizeSecurity()
         return definition
     }
 
@@ -52,7 +53,7 @@ extension MachinePart {
     nonisolated func requireCluster(forHardwareOf definition: VMDefinition) throws(APIError) {
         guard definition.level >= ClusterState.hardwareLevel else { return }
         let message =
-            "A fixed list of nodes does not support disk buses, adapter models, network boot, templates or hot-add. "
+            "A fixed list of nodes does not support disk buses, adapter models, network boot, templates, hot-add, secureBoot or tpm. "
             + "Omit these settings, or create a cluster: apus cluster create"
         try registry.requireReplication(or: error(.invalid, message))
     }
@@ -94,26 +95,11 @@ extension MachinePart {
         let template = try await DiskImage.open(
             UEFIFirmware(for: definition).variablesTemplatePath, unpackingIn: configuration.directories.state)
         try await template.write(to: storage.bytes(of: [extent]))
-        if definition.isTrusted { try await trustNewKeys(in: extent) }
+        if definition.hasSecureBoot { try await editVariables(in: extent) { try $0.trustKeysOf2023() } }
     }
 
     /// What the firmware of a new machine trusts beside Microsoft's first keys; nil while a node does not know of such.
     nonisolated var newestKeys: SecureBootKeys? {
         get async { await registry.state?.hasLevel(7) ?? true ? .of2023 : nil }
-    }
-
-    /// Lets a machine's firmware start what Microsoft signs today. Its QEMU is not there. Safe to repeat, also when it broke off.
-    nonisolated func trustNewKeys(in extent: Extent) async throws {
-        let stored = try await storage.bytes(of: [extent])
-        var bytes = try await stored.read(at: 0, count: Int(UEFIFirmware().variablesByteCount))
-        var variables = try FirmwareVariables(bytes)
-        let block = stored.blockByteCount
-        for change in try variables.trustKeysOf2023() {
-            let end = change.offset + change.bytes.count
-            bytes.replaceSubrange(change.offset..<end, with: change.bytes)
-            let blocks = change.offset / block * block..<(end + block - 1) / block * block
-            try await stored.write(Array(bytes[blocks]), at: UInt64(blocks.lowerBound))
-            try await stored.synchronize()
-        }
     }
 }

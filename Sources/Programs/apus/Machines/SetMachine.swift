@@ -20,6 +20,9 @@ struct SetMachine: RemoteCommand {
               pciLayout=bridge|root-ports
                                      bridge shortens the pause of a migration; a change
                                      can rename the guest's network interfaces
+              secureBoot=yes|no  tpm=yes|no
+                                     Secure Boot and a TPM 2.0, with firmware=uefi;
+                                     have the BitLocker recovery key ready
               secureBootKeys=2023    also trust Microsoft's 2023 Secure Boot keys;
                                      have the BitLocker recovery key ready
               backupFreeze=yes|no    have the guest agent freeze file systems for backups

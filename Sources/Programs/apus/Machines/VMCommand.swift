@@ -64,7 +64,7 @@ struct VMCommand: AsyncParsableCommand {
                 let definition = status.machine.definition
                 if templates, definition.isTemplate != true { return false }
                 return Set(definition.tags ?? []).isSuperset(of: tag)
-                    && (secureBootKeys.map { definition.isTrusted && definition.hasOldKeys == ($0 == .old) } ?? true)
+                    && (secureBootKeys.map { definition.hasSecureBoot && definition.hasOldKeys == ($0 == .old) } ?? true)
             }
             try show(machines) {
                 machines.isEmpty && (templates || !tag.isEmpty || secureBootKeys != nil) ? "No VM matches the filter." : Self.text(machines)
@@ -141,7 +141,7 @@ struct VMCommand: AsyncParsableCommand {
                 ("Machine type", definition.machineType),
                 (
                     "Firmware",
-                    firmware(definition.firmware) + (definition.isTrusted ? ", with Secure Boot and a TPM" : "")
+                    firmware(definition.firmware) + definition.securitySuffix
                         + (definition.hasOldKeys ? " (trusts only Microsoft's 2011 keys)" : "")
                 ),
                 ("Guest OS", definition.guest.map { _ in "Windows" }),

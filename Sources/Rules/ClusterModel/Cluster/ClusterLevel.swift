@@ -79,6 +79,7 @@ extension ClusterState {
     public func obstacle(toForwarding definition: VMDefinition) -> String? {
         var stored = definition
         stored.normalizeDeviceModels()
+        stored.normalizeSecurity()
         if stored.isTemplate == false { stored.isTemplate = nil }
         return stored.level < Self.hardwareLevel ? nil : obstacle(to: .planMachine(machine: stored.name, definition: stored))
     }

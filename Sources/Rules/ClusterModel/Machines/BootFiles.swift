@@ -11,7 +11,7 @@ extension VMDefinition {
     public var bootFiles: [String] {
         switch firmware {
         case .bios: []
-        case .uefi: [isTrusted ? FirmwarePath.secureBoot : FirmwarePath.uefi]
+        case .uefi: [hasSecureBoot ? FirmwarePath.secureBoot : FirmwarePath.uefi]
         case .kernel(let path, let initrd, _): [path, initrd].compactMap(\.self)
         }
     }

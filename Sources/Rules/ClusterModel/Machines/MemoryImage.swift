@@ -69,7 +69,8 @@ extension VMDefinition {
         let firmwareName =
             switch firmware {
             case .bios: "bios"
-            case .uefi: "uefi"
+            case .uefi:
+                hasSecureBoot == securityDefault && hasTPM == securityDefault ? "uefi" : "uefi,secure=\(hasSecureBoot),tpm=\(hasTPM)"
             case .kernel(let path, let initrd, _): "kernel \(path) \(initrd ?? "")"
             }
         func suffix(_ model: String?) -> String { model.map { ":" + $0 } ?? "" }

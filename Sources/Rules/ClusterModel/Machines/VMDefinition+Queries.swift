@@ -12,7 +12,7 @@ extension VMDefinition {
     public func needs(_ package: HostPackage) -> Bool {
         switch package {
         case .ovmf: firmware == .uefi
-        case .swtpm: isTrusted
+        case .swtpm: hasTPM
         }
     }
 }

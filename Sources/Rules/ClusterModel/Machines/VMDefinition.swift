@@ -45,7 +45,11 @@ public struct VMDefinition: Hashable, Sendable, Codable {
     public var description: String?
     /// By which machines are found and told apart; nil for none.
     public var tags: [MachineTag]?
-    /// What its firmware trusts beside Microsoft's keys of 2011; nil for nothing. Only with ``isTrusted``.
+    /// Whether the UEFI firmware enforces Secure Boot; nil for ``securityDefault``. From level 22 on.
+    public var secureBoot: Bool?
+    /// Whether a UEFI VM has a TPM 2.0; nil for ``securityDefault``. From level 22 on.
+    public var tpm: Bool?
+    /// What its firmware trusts beside Microsoft's keys of 2011; nil for nothing. Only with ``hasSecureBoot``.
     public var secureBootKeys: SecureBootKeys?
     /// Whether the guest agent freezes the guest's file systems for a backup; nil for yes. From level 11 on.
     public var freezesForBackup: Bool?
@@ -86,7 +90,7 @@ public struct VMDefinition: Hashable, Sendable, Codable {
 /// Systems that expect another machine than most.
 public enum GuestSystem: String, Hashable, Sendable, Codable, CaseIterable {
     /// The clock has the local time, the pointer is a tablet, and with KVM there is what Windows knows of Hyper-V. With ``Firmware/uefi`` also
-    /// Secure Boot and a TPM 2.0.
+    /// Secure Boot and a TPM 2.0 by default.
     case windows
 }
 
@@ -103,11 +107,6 @@ public enum GuestClock: String, Hashable, Sendable, Codable, CaseIterable {
 }
 
 extension VMDefinition {
-    /// Whether it has Secure Boot and a TPM 2.0.
-    public var isTrusted: Bool { guest == .windows && firmware == .uefi }
-    /// Whether it refuses what Microsoft signs today.
-    public var hasOldKeys: Bool { isTrusted && secureBootKeys == nil }
-
     /// The width of physical addresses that the guest needs; nil if QEMU's default of 40 bits is enough.
     ///
     /// It depends only on the memory size, so it is the same on every node. On AMD hosts QEMU places the memory of a large guest above
