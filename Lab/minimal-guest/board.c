@@ -78,6 +78,8 @@ void board_start(void) {
     OUT(u16, acpi + acpi_enable, acpi_power_button);
 }
 
+void (*after_event)(void);
+
 void wait_for_event(u64 deadline) {
     if (deadline != NEVER) arm_timer(deadline);
     /* The first PIC detects only edges of the second, whose output stays high if two requests overlap. Masking creates a new edge. */
@@ -89,6 +91,7 @@ void wait_for_event(u64 deadline) {
         power_button_was_pressed = true;
     }
     adapter_poll();
+    if (after_event) after_event();
 }
 
 void sleep_until(u64 deadline) {

@@ -21,7 +21,7 @@ build() {
       -fno-strict-aliasing -c -o "$tmp/${program%.?}.o" "$program"
   done
   local common=("$tmp"/{start,library,board,virtio,disk,adapter,network,tcp}.o)
-  ld -m elf_i386 -T kernel.ld -o "$tmp/guest/kernel" "${common[@]}" "$tmp"/{journal,main}.o
+  ld -m elf_i386 -T kernel.ld -o "$tmp/guest/kernel" "${common[@]}" "$tmp"/{journal,bulk,main}.o
   ld -m elf_i386 -T kernel.ld -o "$tmp/guest/steps" "${common[@]}" "$tmp/steps.o"
   ld -m elf_i386 -Ttext 0x7c00 -e 0x7c00 -z noexecstack -o "$tmp/boot-sector" "$tmp/boot-sector.o"
   objcopy -O binary -j .text "$tmp/boot-sector" "$tmp/guest/boot-sector"

@@ -61,6 +61,8 @@ void pci_write16(u32 function, u32 offset, u16 value);
 u64 now(void);
 /* Halts until the next interrupt, at the latest until `deadline`, and then serves the network. */
 void wait_for_event(u64 deadline);
+/* Further work of wait_for_event(), or null. */
+extern void (*after_event)(void);
 /* Serves the network until `deadline`. Only this function acts on the power button, so a shutdown interrupts no disk request. */
 void sleep_until(u64 deadline);
 
@@ -98,6 +100,8 @@ enum disk_cache { write_through, write_back };
 
 /* Opens the virtio disk with this index, where 0 is /dev/vda of Linux. Returns null if it is missing. */
 struct queue *disk_open(u32 index, enum disk_cache cache);
+/* Starts a request in up to three buffers from `first` on. The header has the kind of request and the sector. */
+void disk_submit(struct queue *disk, u16 first, volatile u64 header[2], void *data, u32 count, volatile u8 *status);
 /* Executes one request without a timeout, and returns whether it succeeded. */
 bool disk_execute(struct queue *disk, enum disk_request request, u64 sector, void *data, u32 count);
 
@@ -128,6 +132,11 @@ enum { echo_port = 7 };
 
 /* Replaces a segment from the address `peer` with its reply, without a checksum. Returns the length of the reply, or 0. */
 u32 tcp_reply(u8 *segment, u32 length, const u8 *peer, u32 peer_size);
+
+/* bulk.c */
+
+/* Starts bulk I/O in the background. `option` is the value of apus.bulk: the shortest period of each request in milliseconds. */
+void bulk_start(const char *option);
 
 /* journal.c */
 

@@ -1,15 +1,17 @@
-/* main.c - the default guest of the lab tests. It serves the network, and writes a journal with the option apus.journal. */
+/* main.c - the default guest of the lab tests. It serves the network, and runs the workloads apus.journal and apus.bulk. */
 #include "guest.h"
 
-/* Returns the value of apus.journal, or null. Any other workload requires the Linux guest. */
-static const char *find_journal_option(const char *options) {
-    const char *value = 0;
+/* The values of the options, or null. */
+static const char *journal, *bulk;
+
+/* Any other workload requires the Linux guest. */
+static void parse(const char *options) {
     while (*options) {
-        if (skip(&options, "apus.journal=")) value = options;
-        else if (skip(&options, "apus.")) fail("the minimal guest supports only the option apus.journal");
+        if (skip(&options, "apus.journal=")) journal = options;
+        else if (skip(&options, "apus.bulk=")) bulk = options;
+        else if (skip(&options, "apus.")) fail("the minimal guest supports only the options apus.journal and apus.bulk");
         while (*options && *options++ != ' ') {}
     }
-    return value;
 }
 
 /* Prints "BOOTED SECONDS ADDRESS", like the Linux guest. */
@@ -22,10 +24,11 @@ static void print_boot_line(bool has_network) {
 }
 
 void run(const char *options) {
-    const char *journal = find_journal_option(options);
+    parse(options);
     bool has_network = adapter_open();
     if (has_network) network_start();
     print_boot_line(has_network);
+    if (bulk) bulk_start(bulk);
     if (journal) journal_run(journal);
-    for (;;) sleep_until(NEVER);
+    for (;;) sleep_until(bulk ? now() + 50 * MILLISECOND : NEVER);
 }

@@ -49,6 +49,43 @@ struct ResetTests {
         #expect(stand.violations.isEmpty, "\(stand.violations)")
     }
 
+    @Test("Only the late reset of a fence lets writes pass, and its answer still comes from the target", arguments: [true, false])
+    func lateReset(isForFence: Bool) throws {
+        let stand = Stand()
+        stand.target.delaysResets = true
+        var isDone: Bool?
+        stand.link.reset(try #require(stand.unit.lun), isForFence: isForFence) { isDone = $0 }
+        let early = stand.write(at: 1)
+        stand.pass(.seconds(5))
+        #expect(stand.isDone(early) == isForFence && isDone == nil)
+
+        // The reset ends this write without an answer.
+        stand.target.fate = { $0.isWrite ? .after(.seconds(3)) : .init() }
+        let late = stand.write(at: 2)
+        stand.pass(.seconds(1))
+        stand.target.completeResets()
+        stand.pass(.seconds(10))
+        #expect(isDone == true && stand.isDone(early) && stand.isDone(late))
+        #expect(stand.copies(of: late) == (isForFence ? 2 : 1))
+        #expect(stand.violations.isEmpty, "\(stand.violations)")
+    }
+
+    @Test("Writes wait for the node's own reset behind the late reset of a fence")
+    func ownResetBehindFence() throws {
+        let stand = Stand()
+        let lun = try #require(stand.unit.lun)
+        stand.target.delaysResets = true
+        stand.link.reset(lun, isForFence: true) { #expect($0) }
+        stand.pass(.seconds(3))
+        stand.link.reset(lun) { #expect($0) }
+        let write = stand.write(at: 1)
+        stand.pass(.seconds(5))
+        #expect(stand.copies(of: write) == 0)
+        stand.target.completeResets()
+        stand.pass(.seconds(1))
+        #expect(stand.isDone(write) && stand.target.resetCount == 2)
+    }
+
     @Test("A write that outlives its session is ended by a reset before it is sent through the next one")
     func lostSession() {
         let stand = Stand()

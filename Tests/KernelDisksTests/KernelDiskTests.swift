@@ -70,6 +70,31 @@ struct KernelDiskTests {
         return system
     }
 
+    @Test("The iSCSI sessions of a disk are read from sysfs, with the ISID that open-iscsi gives them")
+    func iscsiSessions() throws {
+        let system = try system()
+        defer { system.remove() }
+        for (number, address, user) in [(1, "192.0.2.1", "apus"), (2, "2001:db8::1", "(null)")] {
+            let attributes = [
+                "iscsi_session/session\(number)": [
+                    "targetname": "iqn.t", "initiatorname": "iqn.i", "username": user, "password": "secret",
+                ],
+                "iscsi_connection/connection\(number):0": ["persistent_address": address, "persistent_port": "3260"],
+            ]
+            for (directory, files) in attributes {
+                let url = URL(filePath: system.path + "/class/" + directory)
+                try FileManager.default.createDirectory(at: url, withIntermediateDirectories: true)
+                for (name, value) in files { try Data((value + "\n").utf8).write(to: url.appending(path: name)) }
+            }
+        }
+        let disks = KernelDisk.all(in: system.path)
+        let sessions = KernelISCSISession.all(to: disks + disks, in: system.path)
+        #expect(sessions.map(\.portal) == ["192.0.2.1:3260", "[2001:db8::1]:3260"])
+        #expect(sessions.map(\.sessionID) == [0x0002_3d00_0001, 0x0002_3d00_0002])
+        #expect(sessions.map { $0.credentials()?.user } == ["apus", nil])
+        #expect(KernelISCSISession.all(to: disks.filter { $0.map == nil }, in: system.path).isEmpty)
+    }
+
     @Test("The state of each SCSI path and NVMe controller is read from sysfs")
     func pathStates() throws {
         let system = try FakeSystem()

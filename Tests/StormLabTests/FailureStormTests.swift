@@ -37,7 +37,9 @@ struct FailureStormTests {
             try await stage.settle()
             try await GuestMachine.prepare(stage)
             try await stage.pauseExtraNodes()
-            let machines = [GuestMachine(stage, number: 1), GuestMachine(stage, number: 2, isThin: true)]
+            var busy = GuestMachine(stage, number: 1)
+            busy.bulkPeriod = 2_000
+            let machines = [busy, GuestMachine(stage, number: 2, isThin: true)]
             for machine in machines {
                 try await machine.create(bootsFromDisk: false)
                 _ = try await machine.client(ClusterStage.n1).startMachine(machine.name)
@@ -112,9 +114,10 @@ struct FaultPlan: Sendable {
             guard let fault = faults.randomElement(using: &generator),
                 let node = lab.nodes.randomElement(using: &generator)
             else { continue }
-            let strike = Strike(
+            var strike = Strike(
                 fault: fault, node: node, begin: .milliseconds(Int.random(in: 0...20_000, using: &generator)),
                 length: .milliseconds(Int.random(in: 500...15_000, using: &generator)))
+            if fault == .powerDuringBulkIO { strike.length += .milliseconds(2_500) }
             // One plug is pulled once at a time.
             if fault.pullsPlug, strikes.contains(where: { $0.fault.pullsPlug && $0.overlaps(strike) }) { continue }
             // A Ceph fault affects all nodes, so the end of one would also end a second of the same kind.
@@ -128,7 +131,7 @@ struct FaultPlan: Sendable {
 enum Fault: CaseIterable, Sendable {
     case power, freeze, cluster, storage, silentStorage, allNetworks, target, dataPath, service, corosync
     case slowWrites, lateAnswers, lostAnswers, doubledAnswers, stall, drop, reset
-    case isolation, hungService, heartbeat
+    case isolation, hungService, heartbeat, powerDuringBulkIO
     case osdCrash, monitorCrash, cephStall, monitorStall, heldMaps, slowCeph, cephCut
 
     /// The storage that the fault applies to; nil for all.
@@ -142,7 +145,7 @@ enum Fault: CaseIterable, Sendable {
 
     var pullsPlug: Bool {
         switch self {
-        case .power, .cluster, .storage, .silentStorage, .allNetworks, .isolation: true
+        case .power, .powerDuringBulkIO, .cluster, .storage, .silentStorage, .allNetworks, .isolation: true
         default: false
         }
     }
@@ -159,6 +162,12 @@ enum Fault: CaseIterable, Sendable {
             guard node.isRunning else { return nil }
             try await node.powerOff()
             return { if !node.isRunning { try await node.powerOn() } }
+        case .powerDuringBulkIO:
+            guard node.isRunning else { return nil }
+            // On a slow link, the guest's next bulk transfer is still in progress at the power cut, which also removes the limit.
+            try await lab.throttleStorage(of: node, reads: 24, writes: 24)
+            try await Task.sleep(for: .milliseconds(2_500))
+            return try await Fault.power.begin(at: node, lab, array)
         case .freeze:
             let frozen = node.member.processes
             for process in frozen { kill(process, SIGSTOP) }

@@ -5,7 +5,8 @@ import SCSI
 public enum DataPathRequest: Hashable, Sendable, Codable {
     /// A command of the node service's own. With `writes` its data follows the message; else at most `readByteCount` bytes come back.
     case execute(session: UInt64, name: String, block: [UInt8], lun: UInt16, writes: Bool, readByteCount: Int, milliseconds: Int)
-    case reset(session: UInt64, lun: UInt16, milliseconds: Int)
+    /// `isForFence` is true if the reset only has to end the commands of another node. An older data path ignores it.
+    case reset(session: UInt64, lun: UInt16, milliseconds: Int, isForFence: Bool? = nil)
     /// Serves machines on these disks through this session: the node is registered there, and part of the cluster since.
     case admit(session: UInt64, units: [DataPathUnit])
     /// Machines' requests at these disks wait until the next ``admit(session:units:)``, and machines whose exports are gone lose what they had asked for.

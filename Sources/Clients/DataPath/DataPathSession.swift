@@ -81,7 +81,13 @@ public final class DataPathSession: SCSITransport {
     }
 
     public func resetLogicalUnit(_ lun: LogicalUnitNumber, within limit: Duration) async throws(SCSITransportError) {
-        let request = DataPathRequest.reset(session: number, lun: lun.rawValue, milliseconds: Self.milliseconds(limit))
+        try await resetLogicalUnit(lun, within: limit, isForFence: false)
+    }
+
+    /// - Parameter isForFence: The reset only has to end the commands of another node, so this node's I/O continues if it is late.
+    public func resetLogicalUnit(_ lun: LogicalUnitNumber, within limit: Duration, isForFence: Bool) async throws(SCSITransportError) {
+        let request = DataPathRequest.reset(
+            session: number, lun: lun.rawValue, milliseconds: Self.milliseconds(limit), isForFence: isForFence)
         _ = try await ask(request, "LOGICAL UNIT RESET of \(lun) of \(name)", within: limit)
     }
 

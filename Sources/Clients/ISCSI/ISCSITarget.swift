@@ -52,23 +52,27 @@ public struct ISCSITarget: Hashable, Sendable {
 /// A login with the name and identity of a session that still exists replaces it: the target ends the old one with all its commands
 /// (RFC 7143 section 6.3.5). So whoever lost a session and must be sure that nothing of it is left logs in with the same identity.
 public struct ISCSISessionIdentity: Hashable, Sendable {
-    /// 24 bits.
-    var random: UInt32
-    var qualifier: UInt16
+    /// The six bytes of the ISID, in network order.
+    public let rawValue: UInt64
+
+    /// The type bits of an ISID that contains a random number instead of a vendor's OUI (RFC 7143 section 11.12.5).
+    static let randomType: UInt64 = 0x80 << 40
+
+    /// Returns nil unless the ISID has the OUI format or the random format.
+    public init?(rawValue: UInt64) {
+        guard rawValue >> 46 == 0 || rawValue >> 40 == Self.randomType >> 40 else { return nil }
+        self.rawValue = rawValue
+    }
 
     /// One that no other session has, as far as 40 random bits can tell.
-    public init() {
-        random = UInt32.random(in: 0..<1 << 24)
-        qualifier = UInt16.random(in: 0...UInt16.max)
-    }
+    public init() { rawValue = Self.randomType | UInt64.random(in: 0..<1 << 40) }
 
     /// Always the same for the same text, so that a restarted process replaces the session of the one before it. The text names the
     /// purpose ("apusd"); two sessions with one identity would throw each other out.
     public init(stableFor purpose: String) {
         // FNV-1a (64 bits) spreads short texts well; nothing here needs to be hard to guess.
         let hash = purpose.utf8.reduce(0xcbf2_9ce4_8422_2325 as UInt64) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
-        random = UInt32(truncatingIfNeeded: hash >> 40)
-        qualifier = UInt16(truncatingIfNeeded: hash >> 24)
+        rawValue = Self.randomType | hash >> 24
     }
 }
 

@@ -65,7 +65,12 @@ public final class SessionConnection {
         iscsi_set_targetname(context, target.name)
         iscsi_set_session_type(context, ISCSI_SESSION_NORMAL)
         iscsi_set_header_digest(context, ISCSI_HEADER_DIGEST_NONE)
-        iscsi_set_isid_random(context, identity.random, UInt32(identity.qualifier))
+        let isid = identity.rawValue
+        if isid & ISCSISessionIdentity.randomType == 0 {
+            iscsi_set_isid_oui(context, UInt32(isid >> 24), UInt32(isid & 0xff_ffff))
+        } else {
+            iscsi_set_isid_random(context, UInt32(isid >> 16 & 0xff_ffff), UInt32(isid & 0xffff))
+        }
         if let credentials = target.credentials {
             iscsi_set_initiator_username_pwd(context, credentials.user, credentials.secret)
         }

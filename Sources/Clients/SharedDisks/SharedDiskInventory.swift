@@ -6,8 +6,8 @@ public struct SharedDiskInventory: Sendable {
     public struct Item: Sendable {
         public var disk: SharedDisk
         public var status: SharedDiskStatus
-        /// When it answered.
-        var seen = ContinuousClock.now
+        /// When the disk first failed to answer in time; nil if it answered this inventory.
+        var slowSince: ContinuousClock.Instant?
     }
     /// In ascending order of logical unit numbers.
     public var items: [Item]
@@ -45,9 +45,11 @@ public struct SharedDiskInventory: Sendable {
                 inventory.problems.append(error.description)
                 guard error.isOfTime else { continue }
                 inventory.hasSlowDisks = true
-                if let known = earlier?.items.first(where: { $0.disk.lun == lun }), .now - known.seen < DiskPatience.change {
-                    inventory.items.append(known)
-                }
+                guard var known = earlier?.items.first(where: { $0.disk.lun == lun }) else { continue }
+                // The earlier inventory can be days old.
+                let since = known.slowSince ?? .now
+                known.slowSince = since
+                if .now - since < DiskPatience.change { inventory.items.append(known) }
             }
         }
         if reported.unreachableCount > 0 {

@@ -75,7 +75,7 @@ final class ControlConnection {
             guard session == link.session else { return reply(number, .failure(cause: .sessionLost, isSent: false, reason: lost)) }
             let busy = extents.filter { isOpen($0) || link.units[$0.disk]?.quiesce($0) != true }
             reply(number, busy.isEmpty ? .done : .failure(cause: .refused, isSent: true, reason: "the extents are still in use"))
-        case .execute(_, _, _, _, _, _, let milliseconds), .reset(_, _, let milliseconds):
+        case .execute(_, _, _, _, _, _, let milliseconds), .reset(_, _, let milliseconds, _):
             pending[number] = (link.now + .milliseconds(milliseconds), false)
             carryOut(number, request, data)
         }
@@ -90,7 +90,7 @@ final class ControlConnection {
             guard let lun = LogicalUnitNumber(address: lunAddress) else {
                 return fail(number, .refused, isSent: false, "there is no such logical unit")
             }
-            guard !link.isResetting(lun) else { return waiting.append((number, request, data)) }
+            guard !link.holdsCommands(for: lun) else { return waiting.append((number, request, data)) }
             let memory = DiskMemory(byteCount: writes ? data.count : readByteCount)
             if writes { memory.bytes.copyBytes(from: data) } else { memory.bytes.initializeMemory(as: UInt8.self, repeating: 0) }
             let isRead = !writes && readByteCount > 0
@@ -104,12 +104,12 @@ final class ControlConnection {
                 command, block, on: lun, writes || isRead ? memory.bytes : nil, writes ? .toDevice : isRead ? .fromDevice : .none)
             if pending[number]?.isSent == false { return fail(number, .sessionLost, isSent: false, lost) }
             link.serviceWrites.begin(command, block, on: lun)
-        case .reset(let session, let lunAddress, _):
+        case .reset(let session, let lunAddress, _, let isForFence):
             guard session == link.session, let lun = LogicalUnitNumber(address: lunAddress) else {
                 return fail(number, .sessionLost, isSent: false, lost)
             }
             pending[number]?.isSent = true
-            link.reset(lun) { [weak self] isDone in
+            link.reset(lun, isForFence: isForFence == true) { [weak self] isDone in
                 guard let self, pending.removeValue(forKey: number) != nil else { return }
                 reply(number, isDone ? .done : .failure(cause: .refused, isSent: true, reason: "the target did not perform the reset"))
             }

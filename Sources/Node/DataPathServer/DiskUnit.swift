@@ -139,7 +139,7 @@ final class DiskUnit {
         case .held: if link.now - heldSince < Self.heldLimit { waiting.append(request) } else { refuse(request, .failed) }
         case .served:
             request.client.refusedAt = nil
-            if let lun, !link.isResetting(lun), !isBehindAbandoned(request) { send(request) } else { waiting.append(request) }
+            if let lun, !link.holdsCommands(for: lun), !isBehindAbandoned(request) { send(request) } else { waiting.append(request) }
         }
     }
 
@@ -346,7 +346,8 @@ final class DiskUnit {
             delayed.removeAll { $0.until <= now }
             for entry in due { submit(entry.request) }
         }
-        if let reset = strangeReset, reset.due <= now {
+        // tgt never answers a reset after ABORT TASK for one of the commands that the reset waits for.
+        if let reset = strangeReset, reset.due <= now, lun.map(link.isResetting) != true {
             strangeReset = nil
             endCommands { $0.sentAt < reset.seen }
         }

@@ -24,6 +24,10 @@ final class SessionLink {
 
     private struct Reset {
         var lun: LogicalUnitNumber
+        /// It only has to end the commands of another node.
+        var isForFence: Bool
+        /// It is a late reset for a fence, and commands no longer wait for it.
+        var isPassed = false
         var sentAt: ContinuousClock.Instant?
         var isSent: Bool { sentAt != nil }
         var done: (Bool) -> Void
@@ -93,6 +97,9 @@ final class SessionLink {
     /// For a LOGICAL UNIT RESET. Targets answer it when what was under way is over, so a slow one takes long.
     static let resetLimit = Duration.seconds(120)
 
+    /// How long commands wait for the reset of a fence. Most targets answer within it, so that the reset ends few commands of this node.
+    static let fenceHoldLimit = Duration.seconds(1)
+
     /// How long a target may be mute while its host is there: as long as controllers take to change places.
     static let answerLimit = Duration.seconds(30)
 
@@ -110,6 +117,7 @@ final class SessionLink {
             next = min(next, nextLogin)
         }
         sendResets()
+        passLateResets(at: now)
         for unit in units.values { if let due = unit.look(at: now) { next = min(next, due) } }
         return next
     }
@@ -169,15 +177,34 @@ final class SessionLink {
         endings.removeAll { $0.command.isOver }
     }
 
-    /// While that is so nothing is sent there: what overtook the reset would be ended by it, or land after it.
+    /// Whether a reset of the logical unit is waiting or unanswered.
     func isResetting(_ lun: LogicalUnitNumber) -> Bool { resets.contains { $0.lun == lun } }
+
+    /// Whether commands must wait for a reset. A command that overtook it could be ended by it, or be overwritten by an older write.
+    func holdsCommands(for lun: LogicalUnitNumber) -> Bool {
+        guard let first = resets.first(where: { $0.lun == lun }) else { return false }
+        return !first.isPassed || resets.contains { $0.lun == lun && !$0.isForFence }
+    }
+
+    /// A target can delay the reset of a fence until the connection of the dead node times out. This node must keep its access meanwhile.
+    private func passLateResets(at now: ContinuousClock.Instant) {
+        // A backend disk executes no command while it waits for a reset.
+        guard !completesEveryCommand else { return }
+        for (place, reset) in resets.enumerated() where reset.isForFence && !reset.isPassed {
+            guard let sentAt = reset.sentAt, now - sentAt >= Self.fenceHoldLimit else { continue }
+            resets[place].isPassed = true
+            log("\(reset.lun): the reset for a fence is late, resuming I/O")
+        }
+    }
 
     /// LOGICAL UNIT RESET, after everything that was sent before.
     ///
-    /// - Parameter done: Told whether the target has answered, so that nothing sent before can land any more.
-    func reset(_ lun: LogicalUnitNumber, done: @escaping (Bool) -> Void) {
+    /// - Parameters:
+    ///   - isForFence: The reset only has to end the commands of another node, so commands wait at most ``fenceHoldLimit`` for it.
+    ///   - done: Told whether the target has answered, so that nothing sent before can land any more.
+    func reset(_ lun: LogicalUnitNumber, isForFence: Bool = false, done: @escaping (Bool) -> Void) {
         guard isReady else { return done(false) }
-        resets.append(Reset(lun: lun, done: done))
+        resets.append(Reset(lun: lun, isForFence: isForFence, done: done))
         sendResets()
     }
 
@@ -190,14 +217,17 @@ final class SessionLink {
             let sentAt = now
             resets[place].sentAt = sentAt
             let done = { [unowned self] (response: TaskManagementResponse?) in
+                let wasPassed = resets.contains { $0.isPassed && $0.lun == reset.lun }
                 resets.removeAll { $0.isSent && $0.lun == reset.lun }
                 let disks = units.values.filter { $0.lun == reset.lun }
+                // The reset may have ended the commands that passed it, as the reset of another node does.
+                if wasPassed { noteReset(of: reset.lun) }
                 if response == .complete {
                     for unit in disks { unit.noteOwnReset(sentAt: sentAt) }
                     serviceWrites.noteReset(of: reset.lun)
                 }
                 reset.done(response == .complete)
-                if !isResetting(reset.lun) { for unit in disks { unit.goOn() } }
+                if !holdsCommands(for: reset.lun) { for unit in disks { unit.goOn() } }
             }
             if !connection.resetLogicalUnit(reset.lun, done: done) { done(nil) }
         }

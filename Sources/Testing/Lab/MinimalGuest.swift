@@ -21,14 +21,14 @@ public struct MinimalGuest: Hashable, Sendable {
 
     /// Writes a raw disk image of 64 MiB that boots the guest with BIOS. The guest boots only if its part of the disk is intact.
     ///
-    /// - Parameter options: Options for the guest. It supports only `apus.journal`.
+    /// - Parameter options: Options for the guest. It supports only `apus.journal` and `apus.bulk`.
     public func makeImage(at path: String, options: [String] = []) async throws(LabError) {
         try await Command.check([scripts + "/image.sh", path] + options, seconds: 60)
     }
 
     /// Returns firmware that boots the guest without reading it from a disk.
     ///
-    /// - Parameter options: Options for the guest. It supports only `apus.journal`.
+    /// - Parameter options: Options for the guest. It supports only `apus.journal` and `apus.bulk`.
     public func directBoot(options: [String] = []) -> Firmware {
         .kernel(path: kernel, initrd: nil, commandLine: options.joined(separator: " "))
     }

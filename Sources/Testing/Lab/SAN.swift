@@ -29,7 +29,8 @@ struct SAN: Sendable {
     ///
     /// - Parameter slowDisk: Its reads and writes each take so long.
     func start(slowDisk: SlowDisk? = nil) async throws(LabError) {
-        try await keeper.script("mkdir -p /run/tgtd")
+        // tgtd stops serving everybody if a send buffer fills within one PDU to a dead node. Docs/nas.md recommends the same minimum.
+        try await keeper.script("mkdir -p /run/tgtd; echo 4096 1048576 4194304 >/proc/sys/net/ipv4/tcp_wmem")
         if !Files.exists(folder.tgtdLog) { try Files.write(Data(), to: folder.tgtdLog) }
         // Started through a descriptor opened out here, because the lab's folder is not seen inside.
         let daemon = try keeper.entering(

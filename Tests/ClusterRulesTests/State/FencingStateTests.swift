@@ -32,6 +32,18 @@ struct FencingStateTests {
         #expect(throws: CommandRejection.self) { try apply(.setWatchdog(node: node, seconds: 1), at: StateFixture.place(), to: &state) }
     }
 
+    @Test("The initiator ports of a node outlast its failure, and their number is limited")
+    func initiatorPorts() throws {
+        var state = try StateFixture.cluster(nodes: 2)
+        let port = InitiatorPort(target: "iqn.t", initiator: "iqn.i", sessionID: 1)
+        #expect(ClusterCommand.setInitiatorPorts(node: node, ports: [port]).level == ClusterState.outcomeLevel)
+        try apply(.setInitiatorPorts(node: node, ports: [port]), at: StateFixture.place(), to: &state)
+        let tooMany = ClusterCommand.setInitiatorPorts(node: node, ports: Array(repeating: port, count: InitiatorPort.limit + 1))
+        #expect(throws: CommandRejection.self) { try apply(tooMany, at: StateFixture.place(), to: &state) }
+        try apply(.nodeDown(node: node, presence: .lost, reason: ""), at: StateFixture.place(), to: &state)
+        #expect(state.nodes[node]?.initiatorPorts == [port])
+    }
+
     @Test("A password is kept, and shown by nothing")
     func password() throws {
         var state = try StateFixture.cluster(nodes: 2)

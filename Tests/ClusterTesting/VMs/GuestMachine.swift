@@ -24,6 +24,8 @@ struct GuestMachine: Sendable {
     let onCrash: CrashPolicy
     let isThin: Bool
     let memoryMiB: Int
+    /// Gives a directly booted minimal guest a second disk, on which it transfers 16 MiB in each period of so many milliseconds.
+    var bulkPeriod: Int?
 
     /// - Parameter number: 1 to 9; makes its name and its addresses.
     init(
@@ -63,14 +65,18 @@ struct GuestMachine: Sendable {
     }
 
     /// Firmware that boots the same guest as ``bootImage()``, but faster.
-    func directBoot() async throws -> Firmware { try await guest.directBoot(options: [Self.journalOption], tools: stage.lab.tools) }
+    func directBoot() async throws -> Firmware {
+        let bulk = bulkPeriod.map { ["apus.bulk=\($0)"] } ?? []
+        return try await guest.directBoot(options: [Self.journalOption] + bulk, tools: stage.lab.tools)
+    }
 
     /// - Parameter bootsFromDisk: Pass false to save CPU time, unless the boot is to prove that the disk is intact.
     func create(on node: NodeName = ClusterStage.n1, bootsFromDisk: Bool = true) async throws {
         let firmware = bootsFromDisk ? .bios : try await directBoot()
         let definition = VMDefinition(
             name: name, id: id, memoryMiB: memoryMiB, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: firmware,
-            disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: isThin ? true : nil)],
+            disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: isThin ? true : nil)]
+                + (bulkPeriod == nil ? [] : [VMDisk(name: "bulk", byteCount: 32 << 20)]),
             interfaces: [VMInterface(name: "net0", mac: try #require(MACAddress(mac)), bridge: "br0", hasMACFilter: true)],
             onCrash: onCrash)
         let image = bootsFromDisk ? try await bootImage() : Self.image

@@ -177,6 +177,16 @@ final class MemoryTarget {
         for connection in connections { connection.attentions.append(SCSISense(key: .unitAttention, code: 0x2900)) }
     }
 
+    /// Whether resets wait for ``completeResets()``, as they do for the unsent data of a dead node.
+    var delaysResets = false
+    fileprivate var delayedResets: [() -> Void] = []
+
+    func completeResets() {
+        let resets = delayedResets
+        (delaysResets, delayedResets) = (false, [])
+        for complete in resets { complete() }
+    }
+
     func dropConnections() {
         for connection in connections { connection.loss = "the target closed the connection" }
         connections = []
@@ -240,6 +250,13 @@ final class MemoryConnection: TargetConnection {
 
     func resetLogicalUnit(_ lun: LogicalUnitNumber, done: @escaping (TaskManagementResponse?) -> Void) -> Bool {
         guard loss == nil else { return false }
+        if target.delaysResets {
+            target.delayedResets.append { [target] in
+                target.reset()
+                done(.complete)
+            }
+            return true
+        }
         target.reset()
         done(.complete)
         return true

@@ -1,7 +1,8 @@
 import ClusterModel
 import SCSI
-import SharedDisks
 import Testing
+
+@testable import SharedDisks
 
 /// What is repeated, what is not, and what an outcome is called.
 @Suite("A shared disk", .timeLimit(.minutes(1)))
@@ -116,6 +117,11 @@ struct LogicalUnitTests {
         #expect(try await SharedDiskInventory.take(of: target).statuses.map(\.lun) == [2])
         let now = try await SharedDiskInventory.take(of: target, knowing: before)
         #expect(now.statuses == before.statuses && now.hasSlowDisks && now.problems.count == 1)
+        // The limit counts from the first late answer, not from the last inventory.
+        var overdue = now
+        #expect(before.items[0].slowSince == nil && now.items[0].slowSince != nil)
+        overdue.items[0].slowSince = .now - DiskPatience.change
+        #expect(try await SharedDiskInventory.take(of: target, knowing: overdue).statuses.map(\.lun) == [2])
         target.inject(nil)
         #expect(try await SharedDiskInventory.take(of: target, knowing: now).hasSlowDisks == false)
     }

@@ -30,7 +30,7 @@ package struct DataPathProcess: DiskPath {
         targetName = "\(san.target) at \(san.portal)"
         var arguments = [
             "--folder", folder.path, "--portal", san.portal, "--target", san.target, "--initiator", san.initiator, "--identity",
-            "apus-diskd on \(node)", "--machine-user", "\(host.machineUser.userID)", "--machine-ids", "\(host.users.range)",
+            Self.identitySeed(of: node), "--machine-user", "\(host.machineUser.userID)", "--machine-ids", "\(host.users.range)",
         ]
         if let user = san.user, let file = san.secretFile { arguments += ["--user", user, "--secret-file", file] }
         self.arguments = arguments
@@ -50,6 +50,9 @@ package struct DataPathProcess: DiskPath {
     }
 
     /// The session that the data path has, after starting it if need be.
+    /// The text from which `apus-diskd` derives the ID of its iSCSI session.
+    static func identitySeed(of node: NodeName) -> String { "apus-diskd on \(node)" }
+
     package func connect() async throws -> any ServingSession {
         if let running = DetachedProgram.running(record: folder.processRecord) {
             // Machines wait for their disks meanwhile.

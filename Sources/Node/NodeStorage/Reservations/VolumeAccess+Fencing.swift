@@ -92,9 +92,13 @@ extension VolumeAccess {
             }
         }
         let problems = await places.mapAtOnce { [errands] place in
-            await self.atEach(place.disks.filter { volumes.contains($0.id) }, place) { disk in
+            // A node that is up and keeps some volumes still needs its sessions.
+            let closesSessions = !order.isUp || place.disks.allSatisfy { volumes.contains($0.id) }
+            return await self.atEach(place.disks.filter { volumes.contains($0.id) }, place) { disk in
                 let victim = Victim(node: node, disk: disk.id, loss: loss)
-                try await errands.run(.fence(victim), waiting: Self.fencing) { try await self.fence(victim, from: disk, place) }
+                try await errands.run(.fence(victim), waiting: Self.fencing) {
+                    try await self.fence(victim, from: disk, place, closesSessions: closesSessions)
+                }
             }
         }.values.flatMap(\.values)
         guard problems.isEmpty else { throw FenceFailure(problems.sorted().joined(separator: " ")) }
@@ -118,12 +122,15 @@ extension VolumeAccess {
         return place
     }
 
-    private func fence(_ victim: Victim, from disk: SharedDisk, _ place: Place) async throws {
+    private func fence(_ victim: Victim, from disk: SharedDisk, _ place: Place, closesSessions: Bool) async throws {
         try await reserve(disk, place)
         guard let own = key(at: disk.id) else {
             throw FenceFailure("\(place.state.name(of: place.node)) is not registered with the volume.")
         }
-        let reservations = place.reservations(disk)
+        let transport = FenceTransport(session: place.session) {
+            if closesSessions { await self.closeSessions(of: victim.node, on: place) }
+        }
+        let reservations = place.reservations(disk, through: transport)
         let proof = try await reservations.fence(
             where: { place.isKey($0, of: victim.node) }, key: ReservationKey(own), knowing: fences[victim],
             until: .now + DiskPatience.change,

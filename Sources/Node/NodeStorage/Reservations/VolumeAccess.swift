@@ -30,6 +30,8 @@ package actor VolumeAccess {
     private var held: [DiskID: String] = [:]
     private var barriers: PassedBarriers
     var fences: [Victim: FenceProof] = [:]
+    /// When this node next compares its iSCSI sessions with the configuration.
+    var nextPortCheck = ContinuousClock.now
 
     private struct Registration: Hashable {
         /// ``DataPathSession/number``.
@@ -59,6 +61,7 @@ package actor VolumeAccess {
         case register(DiskID)
         case reserve(DiskID)
         case fence(Victim)
+        case closeSessions(NodeID)
     }
     /// Each command at a disk has ``DiskPatience``. Nobody here waits for that long.
     let errands = DiskErrands<Errand>()
@@ -88,9 +91,9 @@ package actor VolumeAccess {
         var node: NodeID
         var state: ClusterState
 
-        func reservations(_ disk: SharedDisk) -> PersistentReservations {
+        func reservations(_ disk: SharedDisk, through transport: (any SCSITransport)? = nil) -> PersistentReservations {
             PersistentReservations(
-                disk.lun, of: session, disk: disk.id.description, survivePowerLoss: session.keepsRegistrations)
+                disk.lun, of: transport ?? session, disk: disk.id.description, survivePowerLoss: session.keepsRegistrations)
         }
         /// Whether it is one under which a node of this cluster registers.
         func isKey(_ key: ReservationKey, of node: NodeID) -> Bool {
@@ -373,7 +376,10 @@ package actor VolumeAccess {
     ///
     /// - Parameter clearing: As for ``register(exceptFor:after:)``.
     package func serve(after clearing: @escaping @Sendable () async throws -> Set<UUID>) async throws {
-        try await rounds.run(.admit, on: activePaths()) { try await self.serve(on: $0, after: clearing) }
+        try await rounds.run(.admit, on: activePaths()) { path in
+            try await self.serve(on: path, after: clearing)
+            try await self.publishInitiatorPorts(on: path)
+        }
     }
 
     private func serve(on path: DataPathID, after clearing: @Sendable () async throws -> Set<UUID>) async throws {

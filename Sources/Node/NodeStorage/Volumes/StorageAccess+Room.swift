@@ -81,6 +81,7 @@ extension StorageAccess {
         let volumes = surveys.flatMap(\.link.volumes.values)
         if let label {
             guard let volume = volumes.first(where: { $0.label == label }) else {
+                if labels.values.contains(label) { throw noAccess(to: "the volume \(label)", seenThrough: surveys.map(\.link)) }
                 let known = volumes.map(\.label).sorted().joined(separator: ", ")
                 throw APIError(.notFound, "There is no volume \(label). Available volumes: \(known.isEmpty ? "none" : known).", node: name)
             }
@@ -101,8 +102,8 @@ extension StorageAccess {
         }
         let id = best(surveys.filter { !$0.isStalled }.map(\.link)) ?? best(surveys.map(\.link))
         guard let volume = volumes.first(where: { $0.disk.id == id }) else {
-            if hasOtherPaths, !draining.isSuperset(of: labels.keys) {
-                throw APIError(.unreachable, "\(name) cannot access a volume that accepts new data. See: apus cluster status", node: name)
+            if !draining.isSuperset(of: labels.keys) || labels.isEmpty && surveys.contains(where: \.link.inventory.hasSlowDisks) {
+                throw noAccess(to: "a volume that accepts new data", seenThrough: surveys.map(\.link))
             }
             guard draining.isEmpty else {
                 throw APIError(

@@ -97,8 +97,16 @@ package actor StorageAccess {
     func volume(_ disk: DiskID) async throws -> ClusterSharedVolume {
         let connection = await connection(of: disk)
         if let volume = try await connection.connected().volumes[disk] { return volume }
-        if let volume = try await connection.surveyAgain().volumes[disk] { return volume }
+        let link = try await connection.surveyAgain()
+        if let volume = link.volumes[disk] { return volume }
+        if link.inventory.hasSlowDisks { throw noAccess(to: "the volume on disk \(disk)", seenThrough: [link]) }
         throw APIError(.notFound, "\(node) finds no volume on disk \(disk). See: apus disk list", node: node)
+    }
+
+    /// The error for a volume that exists, but is missing from these surveys.
+    func noAccess(to subject: String, seenThrough links: [PathConnection.Link]) -> APIError {
+        let cause = links.flatMap(\.inventory.problems).first.map { " " + $0 } ?? ""
+        return APIError(.unreachable, "\(node) cannot access \(subject).\(cause) See: apus cluster status", node: node)
     }
 
     // MARK: Disks

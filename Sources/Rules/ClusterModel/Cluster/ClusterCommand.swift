@@ -31,6 +31,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case setFenceDevice(node: NodeID, device: FenceDevice?)
     /// Its watchdog resets it when it is without quorum for so long; nil: it does not, or not any more. From level 2 on.
     case setWatchdog(node: NodeID, seconds: Int?)
+    /// A node reports the iSCSI sessions through which it uses the volumes.
+    case setInitiatorPorts(node: NodeID, ports: [InitiatorPort])
     /// Levels that are not named follow in their own order. From level 2 on.
     case setFencingOrder(levels: [FencingLevel])
     /// How much of its memory each host may promise to guests. From level 6 on.
@@ -182,6 +184,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .beginUpdate(let update): update.level
         case .nodeUpdated, .endUpdate: 5
         case .setMemoryPromise: 6
+        case .setInitiatorPorts: ClusterState.outcomeLevel
         case .recordProtection: ClusterState.protectionLevel
         case .changeRehearsals, .changeReplication(_, .createTest(_, rehearsal: .some)): ClusterState.recoveryLevel
         case .endQuarantine: ClusterState.protectionLevel

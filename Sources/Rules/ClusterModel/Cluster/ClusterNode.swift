@@ -32,6 +32,8 @@ public struct ClusterNode: Hashable, Sendable, Codable {
     public var fenceDevice: FenceDevice?
     /// Its watchdog resets it when it is without quorum for so long. nil where that is not certain: a node that comes up has yet to say so.
     public var watchdogSeconds: Int?
+    /// The iSCSI sessions that the node reported last; nil for none. From level 22 on.
+    public var initiatorPorts: [InitiatorPort]?
 
     public init(
         id: NodeID, name: NodeName, addresses: NodeAddresses, presence: NodePresence, service: NodeAvailability = .active,

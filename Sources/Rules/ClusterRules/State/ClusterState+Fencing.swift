@@ -46,6 +46,15 @@ extension ClusterState {
         nodes[id]?.watchdogSeconds = seconds
     }
 
+    /// Records no event, because the ports of the kernel's initiator can change at each boot.
+    mutating func setInitiatorPorts(_ ports: [InitiatorPort], of id: NodeID) throws(CommandRejection) {
+        _ = try member(id)
+        guard ports.count <= InitiatorPort.limit else {
+            throw .invalidSetting("A node can report at most \(InitiatorPort.limit) iSCSI sessions.")
+        }
+        nodes[id]?.initiatorPorts = ports.isEmpty ? nil : ports
+    }
+
     mutating func setFencingOrder(_ levels: [FencingLevel], at place: CommandPlace) throws(CommandRejection) {
         guard Set(levels).count == levels.count else { throw .invalidSetting("A fencing level is listed twice. Specify each level once.") }
         let order = FencingLevel.order(beginningWith: levels)

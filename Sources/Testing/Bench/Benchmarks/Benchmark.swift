@@ -27,6 +27,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     case manyVMs = "vms-1000"
     case failoverHeld = "failover-witness-held"
     case failoverTaken = "failover-witness-taken"
+    case failoverUnderLoad = "failover-bulk-io"
     case cephFailover = "ceph-failover"
     case hyperconvergedFailover = "ceph-failover-hyperconverged"
     case cephDisk = "ceph-disk"
@@ -62,7 +63,7 @@ enum Benchmark: String, CaseIterable, Sendable {
         case .memoryStream: .stream
         case .commit, .commitMany: .commit
         case .manyNodes, .manyVMs: .largeCluster
-        case .failoverHeld, .failoverTaken: .failover
+        case .failoverHeld, .failoverTaken, .failoverUnderLoad: .failover
         case .cephFailover: .cephFailover
         case .hyperconvergedFailover: .hyperconverged
         case .cephDisk: .cephVMs
@@ -138,7 +139,10 @@ extension Stage {
             defer { programs.remove() }
             let bench = try await FailoverBench.up(settings.tools, programs, runs: settings.runs, progress: settings.progress)
             for benchmark in wanted {
-                try await measure(benchmark) { try await bench.rows(benchmark, isTaken: benchmark == .failoverTaken) }
+                try await measure(benchmark) {
+                    if benchmark == .failoverUnderLoad { try await bench.addBulkIO(settings.tools) }
+                    return try await bench.rows(benchmark, isTaken: benchmark == .failoverTaken)
+                }
             }
         case .cephFailover, .hyperconverged:
             let bench = CephFailoverBench(settings: settings)

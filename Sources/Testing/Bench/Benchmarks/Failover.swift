@@ -25,13 +25,22 @@ struct FailoverBench: Sendable {
 
     private static let machineCount = 20
 
+    /// Replaces the first VM with one that reads and writes as fast as it can. It stays until the end of the stage.
+    func addBulkIO(_ tools: LabTools) async throws {
+        let (client, name) = (try cluster.client("n1"), try VMName("m1"))
+        _ = try await client.stopMachine(name, force: true)
+        try await client.deleteMachine(name)
+        try await Self.makeMachine(Self.machineCount + 1, in: cluster, bulkGuest: MinimalGuest.build(tools))
+    }
+
     /// Without an operating system: what is measured ends when QEMU runs.
-    static func makeMachine(_ number: Int, in cluster: ClusterSide) async throws {
+    static func makeMachine(_ number: Int, in cluster: ClusterSide, bulkGuest: MinimalGuest? = nil) async throws {
         guard let mac = MACAddress(String(format: "52:54:00:77:04:%02x", number)) else { throw BenchError("Invalid MAC address.") }
         let definition = VMDefinition(
             name: try VMName("m\(number)"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: GuestShape.cpuModel,
             machineType: GuestShape.machineType,
-            firmware: .bios, disks: [VMDisk(name: "root", byteCount: 1 << 20)],
+            firmware: bulkGuest?.directBoot(options: ["apus.bulk=0"]) ?? .bios,
+            disks: [VMDisk(name: "root", byteCount: 1 << 20)] + (bulkGuest == nil ? [] : [VMDisk(name: "bulk", byteCount: 32 << 20)]),
             interfaces: [VMInterface(name: "net0", mac: mac, bridge: "br0")])
         let client = try cluster.client("n1")
         _ = try await client.createMachine(CreateMachineRequest(definition: definition))
