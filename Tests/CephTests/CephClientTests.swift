@@ -37,6 +37,19 @@ import Testing
         #expect(throws: CephError.self) { try RADOSConnection.requireNonce(in: address) }
     }
 
+    @Test func unknownKeyTypeIsExplained() {
+        let key = Data([2, 0] + [UInt8](repeating: 0, count: 8) + [32, 0] + [UInt8](repeating: 7, count: 32)).base64EncodedString()
+        var image = RBDImage(monitors: ["192.0.2.1"], pool: "apus", image: "one", user: "apus", key: Secret(key))
+        #expect(image.problem == nil)
+        let remedy = RADOSConnection.remedy(forConnectionError: EINVAL, to: image)
+        #expect(remedy.contains("aes256k") && remedy.contains("librbd1") && !remedy.contains(key))
+        #expect(!RADOSConnection.remedy(forConnectionError: EACCES, to: image).contains("librbd1"))
+        image.key = Secret(
+            Data([1, 0] + [UInt8](repeating: 0, count: 8) + [16, 0] + [UInt8](repeating: 7, count: 16)).base64EncodedString())
+        #expect(!RADOSConnection.remedy(forConnectionError: EINVAL, to: image).contains("type"))
+        #expect(RADOSConnection.remedy(forConnectionError: EACCES, to: image).contains("auth_allowed_ciphers"))
+    }
+
     @Test func missingLibraryHasRemedy() {
         let error = #expect(throws: CephError.self) { _ = try CephLibrary.load(file: "librbd-missing.so") }
         #expect(error?.code == ELIBACC)

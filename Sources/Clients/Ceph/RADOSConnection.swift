@@ -29,9 +29,7 @@ final class RADOSConnection: @unchecked Sendable {
             guard status >= 0 else {
                 throw CephError(
                     -status, action: "connect to Ceph at \(image.monitors.joined(separator: ", ")) as client.\(image.user)",
-                    remedy: status == -ETIMEDOUT
-                        ? "Check that this node can reach the monitors, and that they have quorum."
-                        : "Check the monitor addresses, and compare the key with `ceph auth get client.\(image.user)`.")
+                    remedy: Self.remedy(forConnectionError: -status, to: image))
             }
             try check(
                 library.rados_ioctx_create(cluster, image.pool, &pool), "open the Ceph pool \(image.pool)",
@@ -54,6 +52,25 @@ final class RADOSConnection: @unchecked Sendable {
         Thread.detachNewThread {
             handles.library.rados_ioctx_destroy(handles.pool)
             handles.library.rados_shutdown(handles.cluster)
+        }
+    }
+
+    /// The advice for a failure of `rados_connect`.
+    static func remedy(forConnectionError code: Int32, to image: RBDImage) -> String {
+        if code == ETIMEDOUT { return "Check that this node can reach the monitors, and that they have quorum." }
+        let comparison = "Check the monitor addresses, and compare the key with `ceph auth get client.\(image.user)`."
+        // A key starts with its type, as a little-endian 16-bit integer.
+        let type = Data(base64Encoded: image.key.exposed)?.prefix(2).reversed().reduce(0) { $0 << 8 | Int($1) } ?? 0
+        switch (type, code) {
+        // librados rejects a type that it does not know before it connects.
+        case (2..., EINVAL):
+            let (name, versions) = type == 2 ? ("aes256k", "19.2.6, 20.2.4 or later") : ("number \(type)", "the version of the monitors")
+            return "The key has the type \(name), which older Ceph libraries do not support. Install librbd1 in \(versions) on every "
+                + "node and restart apusd, or use a key of the type aes, which the monitor setting auth_allowed_ciphers must allow. "
+                + "If librbd1 is current, check the monitor addresses."
+        case (1, EACCES), (1, EPERM):
+            return comparison + " The key has the type aes, which Ceph 19.2.6 and later accept only if auth_allowed_ciphers includes it."
+        default: return comparison
         }
     }
 
@@ -127,7 +144,7 @@ final class RADOSConnection: @unchecked Sendable {
     /// Runs a monitor command and returns one field of its output.
     func query<Value>(_ field: String, of prefix: String, _ arguments: [String: Any]) throws(CephError) -> Value {
         let output = try command(prefix, arguments)
-        guard let value = (try? JSONSerialization.jsonObject(with: output) as? [String: Any])?[field] as? Value else {
+        guard let value = (try? JSONSerialization.jsonObject(with: CephJSON.repaired(output)) as? [String: Any])?[field] as? Value else {
             throw CephError(EBADMSG, "The output of `ceph \(prefix)` has no valid field \(field). Use a supported Ceph version.")
         }
         return value

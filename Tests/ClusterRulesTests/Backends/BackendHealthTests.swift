@@ -1,6 +1,7 @@
 import ClusterModel
 import ClusterRules
 import Foundation
+import SeededRandom
 import Testing
 
 enum CephFixture {
@@ -35,6 +36,25 @@ struct BackendHealthTests {
         #expect(full.problems.first?.remedy.contains("set-quota") == true)
         #expect(down.problems.map(\.kind) == [.inactive, .unsafeReplicas] && down.clusterFlags.contains("noout"))
         #expect(down.downOSDs.map { Int($0.since?.timeIntervalSince1970 ?? 0) } == [1_798_797_743])
+    }
+
+    @Test("The bare inf and nan of Ceph 18 do not hide the health", arguments: ["inf", "-inf", "nan", "-nan"])
+    func nonFiniteScore(word: String) throws {
+        var output = CephOutput.clean
+        output.osdDump.replace(#""type":1"#, with: #""read_balance":{"score_acting":\#(word)}"#)
+        #expect(output.osdDump.contains(word))
+        #expect(try output.parse() == CephOutput.clean.parse())
+    }
+
+    @Test("The repair of Ceph's JSON changes no string", arguments: UInt64(0)..<4)
+    func repairKeepsStrings(seed: UInt64) throws {
+        var random = SeededGenerator(seed: seed)
+        let parts = ["inf", "-nan", "\"", "\\", ":", ",", "é"]
+        let strings: [String?] = (0..<100).map { _ in
+            random.chance(300) ? nil : (0..<random.below(6)).map { _ in parts[random.below(parts.count)] }.joined()
+        }
+        let broken = String(decoding: try JSONEncoder().encode(strings), as: UTF8.self).replacing("null", with: "inf")
+        #expect(try JSONDecoder().decode([String?].self, from: CephJSON.repaired(Data(broken.utf8))) == strings)
     }
 
     @Test("Outdated or malformed output is not healthy")

@@ -1,3 +1,4 @@
+import ClusterModel
 public import Foundation
 
 /// The output of a Ceph command lacks a required value.
@@ -9,7 +10,7 @@ public struct CephOutputError: Error, CustomStringConvertible {
 func decodeCephOutput<Value: Decodable>(_ data: Data, of command: String) throws(CephOutputError) -> Value {
     let decoder = JSONDecoder()
     decoder.keyDecodingStrategy = .convertFromSnakeCase
-    do { return try decoder.decode(Value.self, from: data) } catch {
+    do { return try decoder.decode(Value.self, from: CephJSON.repaired(data)) } catch {
         throw CephOutputError(description: "Cannot parse the output of `ceph \(command)`: \(error). Use a supported Ceph version.")
     }
 }
