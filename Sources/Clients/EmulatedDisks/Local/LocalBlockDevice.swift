@@ -35,6 +35,18 @@ public final class LocalBlockDevice: Sendable {
         }
     }
 
+    /// Disables discards on a device-mapper device above a file, because they would deallocate parts of the file.
+    ///
+    /// The loop device cannot carry this limit: the kernel would keep it for the next program that gets the device.
+    /// - Parameter mapping: The path of the device. Call this method again after each change of its table.
+    public func protectPreallocation(from mapping: String) throws(EmulatedDiskError) {
+        guard isLoop else { return }
+        guard let directory = try LocalFile(mapping, flags: O_RDONLY).deviceDirectory else {
+            throw EmulatedDiskError("\(mapping) is not a block device.")
+        }
+        try LocalFile(directory + "/queue/discard_max_bytes", flags: O_WRONLY).write(at: 0, Array("0".utf8), isDurable: false)
+    }
+
     private static func attachLoop(to file: LocalFile, blockByteCount: Int) throws -> LocalFile {
         defer { file.close() }
         let unsupported = EmulatedDiskError("The file system of \(file.path) does not support direct I/O.")
@@ -48,9 +60,6 @@ public final class LocalBlockDevice: Sendable {
         guard loop >= 0 else { throw EmulatedDiskError(cannot: "attach a loop device to \(file.path)") }
         defer { close(loop) }
         guard HostDevices.text("/sys/block/loop\(number)/loop/dio") == "1" else { throw unsupported }
-        // Discards would punch holes into the preallocated file.
-        let limit = try LocalFile("/sys/block/loop\(number)/queue/discard_max_bytes", flags: O_WRONLY)
-        try limit.write(at: 0, Array("0".utf8), isDurable: false)
         return try LocalFile("/dev/loop\(number)", flags: O_RDWR)
     }
 }

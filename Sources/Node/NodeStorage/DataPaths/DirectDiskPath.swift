@@ -81,6 +81,7 @@ final class DirectDiskPath: DiskPath {
                 state.withLock { $0.devices[device.name] = nil }
                 try await disk.refreshSize()
                 try await device.make()
+                try disk.protectPreallocation(from: device.path)
                 state.withLock { $0.devices[device.name] = device }
             }
             attachments[name] = .device(path: device.path)
