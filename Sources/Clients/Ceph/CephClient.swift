@@ -54,6 +54,9 @@ public final class CephClient: Sendable {
         try await withImage(isReadOnly: true) { image throws(CephError) in try image.info() }
     }
 
+    /// Makes the image the disk `id`. The caller must have checked that it contains that disk, and that the original is gone.
+    public func adopt(_ id: DiskID) async throws(CephError) { try await withImage { image throws(CephError) in try image.adopt(id) } }
+
     /// Grows the image. Fails with `EINVAL` if it is already larger.
     public func growImage(to byteCount: UInt64) async throws(CephError) {
         try await withImage { image throws(CephError) in
@@ -71,8 +74,10 @@ public final class CephClient: Sendable {
             try check(
                 connection.library.rbd_remove(connection.pool, connection.image.image), "delete the RBD image \(name)",
                 remedies: [EBUSY: "Wait until `rbd status \(name)` shows no watchers, and run `rbd rm \(name)`."])
-            let status = connection.library.rados_remove(connection.pool, ReservationStore(connection, of: info).objectName)
-            if status != -ENOENT { try check(status, "delete the reservation table of \(name)") }
+            for object in [ReservationStore(connection, of: info).objectName, FullPoolMonitor.objectName(of: info)] {
+                let status = connection.library.rados_remove(connection.pool, object)
+                if status != -ENOENT { try check(status, "delete the Ceph object \(connection.image.pool)/\(object)") }
+            }
         }
     }
 

@@ -17,6 +17,8 @@ public struct CephError: Error, Hashable, CustomStringConvertible {
     /// Ceph's `EBLOCKLISTED`.
     static let blocklisted = ESHUTDOWN
 
+    static let renameRemedy = "If a volume was renamed or moved, attach it with `apus disk add ceph POOL/IMAGE --label LABEL`."
+
     var isOutOfSpace: Bool { code == ENOSPC || code == EDQUOT }
 
     private static func remedy(for code: Int32) -> String {

@@ -12,9 +12,16 @@ public struct RBDImageInfo: Hashable, Sendable {
     public let poolID: Int64
     /// The internal ID that Ceph assigned to the image.
     let imageID: String
+    /// The ID of the disk that this image has replaced, for example after a move to another pool.
+    var adoptedID: DiskID?
 
     /// The disk ID. It survives a rename, and differs for a copy or clone.
-    public var id: DiskID {
+    public var id: DiskID { adoptedID ?? ownID }
+
+    /// The key of ``adoptedID`` in the metadata of the image. A copy inherits the entry, but looks for another key.
+    var adoptedIDKey: String { "apus.disk-id.\(ownID)" }
+
+    private var ownID: DiskID {
         // 128-bit FNV-1a. Clusters store the result, so it must never change.
         let basis: UInt128 = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d
         let prime: UInt128 = 0x100_0000_0000_0000_0000_013b
@@ -62,7 +69,8 @@ final class OpenImage: @unchecked Sendable {
         let (pool, image) = (connection.pool, connection.image.image)
         try check(
             isReadOnly ? library.rbd_open_read_only(pool, image, &opened, nil) : library.rbd_open(pool, image, &opened, nil),
-            "open the RBD image \(name)", remedies: [ENOENT: "List the images with `rbd ls \(connection.image.pool)`."])
+            "open the RBD image \(name)",
+            remedies: [ENOENT: "List the images with `rbd ls \(connection.image.pool)`. \(CephError.renameRemedy)"])
         handle = opened
     }
 
@@ -70,14 +78,54 @@ final class OpenImage: @unchecked Sendable {
     func close() { if let handle = handle.take() { _ = library.rbd_close(handle) } }
 
     func info() throws(CephError) -> RBDImageInfo {
-        var (byteCount, features): (UInt64, UInt64) = (0, 0)
-        try check(library.rbd_get_size(handle, &byteCount), "read the size of \(name)")
+        var features: UInt64 = 0
         try check(library.rbd_get_features(handle, &features), "read the features of \(name)")
         let clusterID = try readString("read the Ceph cluster ID") { library.rados_cluster_fsid(connection.cluster, $0, $1) }
         let imageID = try readString("read the ID of \(name)") { library.rbd_get_id(handle, $0, $1) }
-        return RBDImageInfo(
-            byteCount: byteCount / 512 * 512, features: RBDImageInfo.featureNames(features), clusterID: clusterID,
+        var info = RBDImageInfo(
+            byteCount: try byteCount(), features: RBDImageInfo.featureNames(features), clusterID: clusterID,
             poolID: library.rados_ioctx_get_id(connection.pool), imageID: imageID)
+        do {
+            let text = try readString("read the metadata of \(name)") { buffer, count in
+                var count = count
+                return library.rbd_metadata_get(handle, info.adoptedIDKey, buffer, &count)
+            }
+            info.adoptedID = DiskID(text)
+        } catch { guard error.code == ENOENT else { throw error } }
+        return info
+    }
+
+    /// Makes `id` the disk ID of this image.
+    func adopt(_ id: DiskID) throws(CephError) {
+        try check(library.rbd_metadata_set(handle, try info().adoptedIDKey, id.rawValue), "write the metadata of \(name)")
+    }
+
+    func byteCount() throws(CephError) -> UInt64 {
+        var byteCount: UInt64 = 0
+        try check(library.rbd_get_size(handle, &byteCount), "read the size of \(name)")
+        return byteCount / 512 * 512
+    }
+
+    func objectByteCount() throws(CephError) -> UInt64 {
+        var status = rbd_image_info_t()
+        try check(library.rbd_stat(handle, &status, MemoryLayout<rbd_image_info_t>.size), "read the object size of \(name)")
+        return status.obj_size
+    }
+
+    func hasParent() throws(CephError) -> Bool {
+        var overlap: UInt64 = 0
+        try check(library.rbd_get_overlap(handle, &overlap), "read the parent of \(name)")
+        return overlap > 0
+    }
+
+    /// Whether the image shares data with an RBD snapshot or a parent image.
+    func sharesData() throws(CephError) -> Bool {
+        // The list ends with an empty entry, so only an empty list fits.
+        var (entry, count): (rbd_snap_info_t, Int32) = (rbd_snap_info_t(), 1)
+        let status = library.rbd_snap_list(handle, &entry, &count)
+        if status == -ERANGE { return true }
+        try check(status, "list the snapshots of \(name)")
+        return try hasParent()
     }
 
     /// Checks the features and enforces the required options. The caller must be the only user of this object.

@@ -3,6 +3,9 @@ import ClusterModel
 import Foundation
 
 extension RADOSConnection {
+    /// Lets a write create or lengthen an object in a full pool. Only the few small objects that a failover needs use it.
+    private static let ignoresFullPool = Int32(LIBRADOS_OPERATION_FULL_FORCE)
+
     /// Reads up to `limit` bytes of an object; nil if it does not exist.
     func read(_ name: String, limit: Int) throws(CephError) -> (data: Data, version: UInt64)? {
         let buffer = UnsafeMutablePointer<CChar>.allocate(capacity: limit)
@@ -27,10 +30,24 @@ extension RADOSConnection {
             library.rados_write_op_create(operation, LIBRADOS_CREATE_EXCLUSIVE, nil)
         }
         data.withUnsafeBytes { library.rados_write_op_write_full(operation, $0.bindMemory(to: CChar.self).baseAddress, $0.count) }
-        let status = library.rados_write_op_operate(operation, pool, name, nil, 0)
+        let status = library.rados_write_op_operate(operation, pool, name, nil, Self.ignoresFullPool)
         if [ERANGE, EOVERFLOW, EEXIST].contains(-status) { return false }
         try check(status, "write the Ceph object \(image.pool)/\(name)")
         return true
+    }
+
+    /// Sets the length of an object, also in a full pool. The new range is a hole.
+    ///
+    /// - Parameters:
+    ///   - byteCount: It must not be less than the current length.
+    ///   - creates: Whether to create a missing object.
+    func lengthen(_ name: String, to byteCount: UInt64, creates: Bool) throws(CephError) {
+        let operation = library.rados_create_write_op()
+        defer { library.rados_release_write_op(operation) }
+        if creates { library.rados_write_op_create(operation, LIBRADOS_CREATE_IDEMPOTENT, nil) }
+        library.rados_write_op_truncate(operation, byteCount)
+        let status = library.rados_write_op_operate(operation, pool, name, nil, Self.ignoresFullPool)
+        try check(status, "lengthen the Ceph object \(image.pool)/\(name)")
     }
 
     /// Returns when every placement group of the pool has the OSD map that is the latest now.

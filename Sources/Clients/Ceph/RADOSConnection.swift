@@ -33,12 +33,13 @@ final class RADOSConnection: @unchecked Sendable {
             }
             try check(
                 library.rados_ioctx_create(cluster, image.pool, &pool), "open the Ceph pool \(image.pool)",
-                remedies: [ENOENT: "List the pools with `ceph osd pool ls`."])
+                remedies: [ENOENT: "List the pools with `ceph osd pool ls`. \(CephError.renameRemedy)"])
         } catch {
             library.rados_shutdown(cluster)
             throw error
         }
-        // Otherwise a full pool blocks all writes, including heartbeats and fences, which need no new space.
+        // Otherwise a full pool blocks all writes, and a blocked write delays every fence. The flag also exempts writes from the
+        // failsafe of the OSDs, so `FullPoolMonitor` takes over that task.
         library.rados_set_pool_full_try(pool)
         self.library = library
         self.image = image

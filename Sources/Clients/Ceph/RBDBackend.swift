@@ -20,6 +20,9 @@ public final class RBDBackend: BlockBackend {
     private let control = DispatchQueue(label: "rbd-control")
     /// Fences have their own queue, because every heartbeat reads the keys.
     private let fencing = DispatchQueue(label: "rbd-fencing")
+    private let monitor = FullPoolMonitor()
+    /// The size of the image when it was last read.
+    private let byteCount: Atomic<UInt64>
 
     private typealias Completion = @Sendable (BlockResult) -> Void
 
@@ -36,6 +39,8 @@ public final class RBDBackend: BlockBackend {
         self.image = image
         self.fenceSteps = fenceSteps
         self.client = Mutex(.success(client))
+        byteCount = Atomic(client.info.byteCount)
+        monitor.start { [weak self] in try? self?.currentClient() }
     }
 
     public var loss: String? { client.withLock { if case .failure(let error) = $0 { error.description } else { nil } } }
@@ -53,7 +58,11 @@ public final class RBDBackend: BlockBackend {
         // Without a cache, every completed write is durable.
         case .flush: completion(.success)
         case .refreshSize:
-            runControl(completion) { client throws(CephError) in .size(try client.image.info().byteCount) }
+            runControl(completion) { client throws(CephError) in
+                let size = try client.image.byteCount()
+                self.byteCount.store(size, ordering: .relaxed)
+                return .size(size)
+            }
         case .readKeys:
             runControl(completion) { client throws(CephError) in
                 let table = try client.loadTable().table
@@ -85,13 +94,16 @@ public final class RBDBackend: BlockBackend {
             client.start({ $0.rbd_aio_read($1, offset, memory.count, bytes, $2) }, completion: finish)
             return true
         case .write(let offset, let memory, _):
-            let bytes = memory.baseAddress?.assumingMemoryBound(to: CChar.self)
-            return client.startWrite({ $0.rbd_aio_write($1, offset, memory.count, bytes, $2) }, completion: finish)
+            return start(ImageWrite(client: client, range: offset..<offset + UInt64(memory.count), data: memory), finish)
         case .zero(let offset, let byteCount, _):
-            // rbd_aio_discard ignores small ranges. Ceph cannot reserve space for an image, so zeroing always deallocates.
-            return client.startWrite({ $0.rbd_aio_write_zeroes($1, offset, Int(byteCount), $2, 0, 0) }, completion: finish)
+            return start(ImageWrite(client: client, range: offset..<offset + byteCount, data: nil), finish)
         default: preconditionFailure("\(operation) is not an I/O request")
         }
+    }
+
+    private func start(_ write: ImageWrite, _ completion: @escaping ImageWrite.Completion) -> Bool {
+        let size = byteCount.load(ordering: .relaxed)
+        return write.client.startWrite({ write.start(imageByteCount: size, monitor: monitor, completion: $0) }, completion: completion)
     }
 
     private func fail(_ operation: BackendOperation, on client: RBDClient, code: Int32, _ completion: @escaping Completion) {

@@ -12,6 +12,8 @@ final class RBDClient: Sendable {
     let info: RBDImageInfo
     let address: String
     let store: ReservationStore
+    /// The maximum length of the RADOS objects that hold the data.
+    let objectByteCount: UInt64
     /// Whether the table listed this client when it was last read.
     private let isListed = Mutex(false)
     private let writes = DispatchGroup()
@@ -23,9 +25,10 @@ final class RBDClient: Sendable {
         let info = try image.info()
         guard info.id == id else {
             throw CephError(
-                ESTALE, "The RBD image \(location.name) is the disk \(info.id), not \(id). Restore the name of the original image.")
+                ESTALE, "The RBD image \(location.name) is the disk \(info.id), not \(id). \(CephError.renameRemedy)")
         }
         try image.prepareForSharing()
+        objectByteCount = try image.objectByteCount()
         address = try connection.address()
         store = ReservationStore(connection, of: info)
         self.image = image
@@ -77,20 +80,30 @@ final class RBDClient: Sendable {
         init(_ image: OpenImage, _ completion: @escaping @Sendable (Int) -> Void) { (self.image, self.completion) = (image, completion) }
     }
 
-    /// Starts a request that changes the image.
+    /// Starts a change of the image. The client stays in the table until all requests of the change have completed.
     ///
     /// - Returns: false, without calling `completion`, if the table does not list this client.
-    func startWrite(_ send: Sender, completion: @escaping @Sendable (Int) -> Void) -> Bool {
+    func startWrite(_ start: (@escaping ImageWrite.Completion) -> Void, completion: @escaping ImageWrite.Completion) -> Bool {
         let isPermitted = isListed.withLock { isListed in
             if isListed { writes.enter() }
             return isListed
         }
         guard isPermitted else { return false }
-        start(send) { [writes] status in
+        start { [writes] status in
             writes.leave()
             completion(status)
         }
         return true
+    }
+
+    /// Gives the objects of a range their maximum length. It changes no data, so other nodes can write meanwhile. It blocks.
+    func lengthenObjects(of range: Range<UInt64>) throws(CephError) {
+        // A new object would hide the data of the parent image.
+        let creates = try !image.hasParent()
+        for number in range.lowerBound / objectByteCount...(range.upperBound - 1) / objectByteCount {
+            let name = "rbd_data.\(info.imageID)." + String(format: "%016llx", number)
+            try image.connection.lengthen(name, to: objectByteCount, creates: creates)
+        }
     }
 
     /// Starts a request. `completion` receives a negative `errno` value if it fails.

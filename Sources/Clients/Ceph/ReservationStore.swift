@@ -8,7 +8,7 @@ struct ReservationStore: Sendable {
     private let connection: RADOSConnection
     let objectName: String
 
-    /// The object is padded to a multiple of this size, because a full pool rejects writes that grow an object.
+    /// The object is padded to a multiple of this size, because a full pool rejects the writes of Apus 0.4 that grow it.
     private static let paddedByteCount = 8 << 10
     private static let maximumByteCount = 256 << 10
     /// Ten years. The queued writes of a client succeed after its entry expires, which takes one hour by default.

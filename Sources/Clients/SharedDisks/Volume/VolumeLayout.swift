@@ -21,7 +21,7 @@ enum VolumeLayout {
 
     static let mebibyte: UInt64 = 1 << 20
     static let metadataOffset = mebibyte
-    static let metadataByteCount = 16 * mebibyte
+    static let metadataByteCount = VolumeLimits.leadingMetadataByteCount - metadataOffset
     static let structureByteCount = 512
     static let stride: UInt64 = 4_096
     static let ownershipOffset = metadataOffset + mebibyte

@@ -6,6 +6,10 @@ public enum VolumeLimits {
     public static let extentCount = 7_999
     /// The number of extents that earlier versions can read.
     public static let legacyExtentCount = 1_023
+    /// The size of the metadata at the start of a volume: the partition table, ownership records, heartbeats and reset requests.
+    public static let leadingMetadataByteCount: UInt64 = 17 << 20
+    /// The size of the area at the end of a volume that holds the backup partition table.
+    public static let trailingMetadataByteCount: UInt64 = 1 << 20
 }
 
 /// How the cluster uses a volume.
