@@ -92,6 +92,26 @@ final class LocalDiskTests: Sendable {
         await expectError("does not contain the disk") { _ = try LocalBackend(path: path, id: DiskID("uuid.other")) }
     }
 
+    @Test("The lock identifies an open file under a new name, but not its copy")
+    func renamedFile() async throws {
+        let backend = try LocalBackend(path: path, id: try await create().id)
+        try FileManager.default.copyItem(atPath: path, toPath: path + ".copy")
+        try FileManager.default.moveItem(atPath: path, toPath: path + ".moved")
+        #expect(try await LocalDiskStore.isLocked(at: path + ".moved"))
+        #expect(try await !LocalDiskStore.isLocked(at: path + ".copy"))
+        backend.close()
+    }
+
+    @Test(
+        "A loop device keeps its discard limit, which would outlive the volume",
+        .enabled(if: access("/dev/loop-control", R_OK | W_OK) == 0, "The host has no loop devices for this user."))
+    func loopDevice() async throws {
+        let device = try await LocalBlockDevice.open(path: path, id: try await create().id)
+        let queue = "/sys/block/\(URL(filePath: device.path).lastPathComponent)/queue/"
+        let limit = try #require(HostDevices.text(queue + "discard_max_bytes"))
+        #expect(limit == HostDevices.text(queue + "discard_max_hw_bytes") && device.isPresent)
+    }
+
     @Test("Direct I/O accepts unaligned memory, and zeroing works without kernel support", arguments: ["/var/tmp", "/dev/shm"])
     func fallbacks(parent: String) throws {
         let file = try LocalFile("\(parent)/apus-local-\(UUID())", flags: O_RDWR | O_CREAT | O_EXCL)

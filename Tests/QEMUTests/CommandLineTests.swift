@@ -63,6 +63,14 @@ extension QEMUCommandLine {
 
 @Suite("Command lines")
 struct CommandLineTests {
+    @Test("A thick disk passes discards only if its attachment asks for that", arguments: [false, true])
+    func discards(arePassed: Bool) {
+        let attachment = DiskAttachment.nbd(socket: "/run/data.sock", export: "root", passesDiscards: arePassed)
+        func counts(_ nodes: [OptionValue]) -> [Int] { nodes.map { $0.json.ranges(of: #""unmap""#).count } }
+        #expect(counts(attachment.blockNodes(node: "root", secretID: nil)) == (arePassed ? [1, 1] : [0, 0]))
+        #expect(counts(attachment.thinBlockNodes(node: "root", secretID: nil)) == [1, 1, 1])
+    }
+
     @Test("A machine with an iSCSI disk, an adapter and direct kernel boot, word for word")
     func iscsi() throws {
         let definition = Sample.definition(

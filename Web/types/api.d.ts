@@ -748,6 +748,7 @@ interface SharedDiskStatus {
   id: string
   leasedBy?: string[]  // Nodes that still use an image or freed space on the volume. That space is not reused yet.
   lun: number
+  pendingDiscardByteCount?: number  // Free space that has not been returned to Ceph yet.
   product: string
   serial: string
   vendor: string

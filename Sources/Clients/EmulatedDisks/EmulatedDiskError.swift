@@ -6,7 +6,7 @@ public struct EmulatedDiskError: Error, Hashable, CustomStringConvertible {
     /// The `errno` of the failed system call, or 0.
     public var code: Int32 = 0
 
-    init(_ description: String) { self.description = description }
+    init(_ description: String, code: Int32 = 0) { (self.description, self.code) = (description, code) }
 
     /// Describes a failed system call. It reads `errno` before it evaluates `action`.
     init(cannot action: @autoclosure () -> String, code: Int32 = errno) {

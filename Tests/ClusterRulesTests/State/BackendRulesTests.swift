@@ -43,6 +43,17 @@ struct BackendRulesTests {
         #expect(try Self.cluster(nodes: 2, Self.lifeCycle).backends == nil)
     }
 
+    @Test("A local disk moves to a path that no other disk has") func move() throws {
+        func move(to path: String) -> ClusterCommand { .changeVolume(change: .moveLocalDisk(disk: Self.id, path: path)) }
+        let other = DiskBackend.local(LocalDisk(node: StateFixture.newNode(1).name, path: "/srv/other.img"))
+        let disks = [Self.add(Self.local), Self.add(other, as: DiskID("naa.6002"))]
+        let state = try Self.cluster(nodes: 1, disks + [move(to: "/new.img")])
+        #expect(state.backends?[Self.id]?.location == "/new.img" && move(to: "/new.img").level == ClusterState.outcomeLevel)
+        #expect(state.history.last?.sentence == "The path of a local disk was changed to /new.img.")
+        #expect(throws: CommandRejection.self) { try Self.cluster(nodes: 1, disks + [move(to: other.location)]) }
+        #expect(throws: CommandRejection.self) { try Self.cluster(nodes: 1, [Self.add(.rbd(Self.image)), move(to: "/new.img")]) }
+    }
+
     @Test("Each rejection explains itself") func rejections() {
         func expect(_ text: String, nodes: Int, _ commands: ClusterCommand...) {
             let error = #expect(throws: CommandRejection.self) { try Self.cluster(nodes: nodes, commands) }

@@ -85,6 +85,7 @@ extension SharedDiskStatus: Described {
             "deletedByteCount": "Space used by deleted VMs. It is freed when it is needed.",
             "backend": "Absent for a LUN of the SAN.",
             "leasedBy": "Nodes that still use an image or freed space on the volume. That space is not reused yet.",
+            "pendingDiscardByteCount": "Free space that has not been returned to Ceph yet.",
         ]
     }
 }

@@ -16,9 +16,14 @@ struct HostDevices {
             }
             found = matches.first ?? path
         }
-        let file = try LocalFile(found, flags: O_RDWR)
+        let remedy = "If the volume was moved, attach it with `apus disk add local NEW-PATH --label LABEL`."
+        let file: LocalFile
+        do { file = try LocalFile(found, flags: O_RDWR) } catch {
+            throw error.code == ENOENT ? EmulatedDiskError("\(error) \(remedy)", code: ENOENT) : error
+        }
         guard let label = try file.label(), label.id == id else {
-            throw EmulatedDiskError("\(path) does not contain the disk \(id). Connect the original disk, or restore the original file.")
+            throw EmulatedDiskError(
+                "\(path) does not contain the disk \(id). Connect the original disk, or restore the original file. \(remedy)")
         }
         return (file, label)
     }

@@ -28,6 +28,18 @@ public enum LocalDiskStore {
         }
     }
 
+    /// Whether a data path has this very file or device open, under any name.
+    public static func isLocked(at path: String) async throws -> Bool {
+        try await runBlocking(on: path, within: timeout) {
+            let file = try LocalFile(path, flags: O_RDWR)
+            do throws(EmulatedDiskError) { try file.lock() } catch {
+                guard error.code == EAGAIN else { throw error }
+                return true
+            }
+            return false
+        }
+    }
+
     /// Runs the checks of ``create(at:byteCount:)`` without changing anything.
     public static func check(at path: String, byteCount: UInt64?) async throws {
         try await runBlocking(on: path, within: timeout) { _ = try destination(path, byteCount) }

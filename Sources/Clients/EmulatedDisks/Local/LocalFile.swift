@@ -34,7 +34,8 @@ final class LocalFile: Sendable {
     func lock() throws(EmulatedDiskError) {
         guard clocal_lock(descriptor) != 0 else { return }
         guard errno == EAGAIN || errno == EACCES else { throw EmulatedDiskError(cannot: "lock \(path)") }
-        throw EmulatedDiskError("\(path) is in use by another process. Find that process with `fuser -v \(path)`, and stop it.")
+        throw EmulatedDiskError(
+            "\(path) is in use by another process. Find that process with `fuser -v \(path)`, and stop it.", code: EAGAIN)
     }
 
     /// Turns on direct I/O if it works with this block size. The file must contain data in its first two blocks.

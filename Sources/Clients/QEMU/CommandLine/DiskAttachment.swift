@@ -7,7 +7,8 @@ public enum DiskAttachment: Hashable, Sendable {
     /// QEMU logs in to the SAN itself.
     case iscsi(ISCSIAttachment)
     /// The node's data path serves the extent on a Unix socket.
-    case nbd(socket: String, export: String)
+    /// With `passesDiscards`, the discards of a guest reach the storage also from a thick disk.
+    case nbd(socket: String, export: String, passesDiscards: Bool = false)
     /// The host has a block device that is the disk, and that the machine user may open.
     case device(path: String)
     /// The host has the shared disk as a block device that the machine user may open.
@@ -71,7 +72,7 @@ extension DiskAttachment {
     func thinBlockNodes(node: String, secretID: String?, origin: String? = nil) -> [OptionValue] {
         let file = Self.fileNode(of: node)
         // What the guest discards can be written again without more room, and goes back to an array that allocates by need.
-        let below = blockNodes(node: file, secretID: secretID).map { $0.adding("discard", "unmap") }
+        let below = blockNodes(node: file, secretID: secretID).map { $0.without("discard").adding("discard", "unmap") }
         guard let origin else { return below + [Self.image(node)] }
         // The node service shows it, and may restart.
         let backing: OptionValue = [
@@ -147,7 +148,9 @@ extension DiskAttachment {
             if let user = unit.user { options = options.adding("user", .text(user)) }
             if let secretID { options = options.adding("password-secret", .text(secretID)) }
             return [options, Self.slice(node, of: lower, unit.extent, byteCount)]
-        case .nbd(let socket, let export):
+        case .nbd(let socket, let export, passesDiscards: true):
+            return Self.nbd(socket: socket, export: export).blockNodes(node, secretID, byteCount).map { $0.adding("discard", "unmap") }
+        case .nbd(let socket, let export, _):
             // Longer than any restart of the data path. With 0, QEMU's default, the guest would see an error at once.
             let whole: OptionValue = ["driver": "raw", "node-name": .text(node), "file": .text(lower)]
             return [

@@ -27,6 +27,8 @@ extension VolumeService {
         return try await addVolume(request.label, byteCount: request.byteCount) { [self] state in
             if let problem = state.localDiskProblem { throw error(.refused, problem) }
             let found = try await LocalDiskStore.identify(at: request.path)
+            var state = state
+            if let found { state = try await follow(found, label: request.label, in: state) }
             try requireUnique(request.label, .local(LocalDisk(node: node, path: found?.path ?? request.path)), id: found?.id, in: state)
             if let found { return NewDisk(id: found.id, backend: .local(LocalDisk(node: node, path: found.path))) }
             let created = try await LocalDiskStore.create(at: request.path, byteCount: request.byteCount)
@@ -40,15 +42,19 @@ extension VolumeService {
         let image = request.image.normalized
         if let problem = image.problem { throw error(.invalid, problem) }
         return try await addVolume(request.label, byteCount: request.byteCount) { [self] state in
-            if let absent = state.nodes.values.filter({ $0.presence != .up }).map(\.name).min() {
+            var state = state
+            if !state.volumes.values.contains(request.label),
+                let absent = state.nodes.values.filter({ $0.presence != .up }).map(\.name).min()
+            {
                 throw error(.refused, "Cannot check that \(absent) can access Ceph, because it is down. Start or evict that node first.")
             }
             let client = try await CephClient.connect(to: image)
-            let found: DiskID?
+            var found: DiskID?
             do throws(CephError) { found = try await client.imageInfo().id } catch {
                 guard error.code == ENOENT, request.byteCount != nil else { throw error }
                 found = nil
             }
+            if let id = found { (found, state) = try await follow(image, found: id, label: request.label, in: state) }
             try requireUnique(request.label, .rbd(image), id: found, in: state)
             if let found {
                 return NewDisk(id: found, backend: .rbd(image), mayFormat: request.byteCount == nil || state.backends?[found] != nil)
@@ -79,8 +85,9 @@ extension VolumeService {
                 .refused, "The cluster expects the disk \(other) at \(backend.location). Restore that disk, or choose another name.")
         }
         guard let id, let listed = state.backends?[id], listed != backend else { return }
-        let remedy = listed.rbd == nil ? "A copy of a disk cannot be added." : "To change its monitors or key, run: apus disk set \(id)"
-        throw error(.refused, "The cluster already has this disk as the \(BackendSummary(listed)). \(remedy)")
+        throw error(
+            .refused,
+            "The cluster already has this disk as the \(BackendSummary(listed)). To change its monitors or key, run: apus disk set \(id)")
     }
 
     private func addVolume(

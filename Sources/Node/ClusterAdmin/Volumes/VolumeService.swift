@@ -78,6 +78,7 @@ package actor VolumeService: NodeComponent {
             throw error(.refused, "Volume \(request.volume) still contains \(names). Drain it first: apus disk drain \(request.volume)")
         }
         do {
+            try await registry.cancelDiscards(on: id)
             if state.disks[id] != nil { try await registry.settle(.removeDisk(disk: id), requestedBy: requester) { $0.disks[id] == nil } }
             if backend != nil { return try await removeBackendDisk(id, in: state) }
             try await performOnAllNodes(
@@ -86,10 +87,13 @@ package actor VolumeService: NodeComponent {
         } catch { throw translate(error, while: "Removing \(request.volume)") }
     }
 
-    /// Releases the extent leases that this node no longer needs. Runs until it is canceled.
+    /// Releases the extent leases that this node no longer needs, and returns freed space to Ceph. Runs until it is canceled.
     package func maintainLeases() async {
         guard let access else { return }
-        await storage.leases.run { await access.quiesce($0) }
+        await withDiscardingTaskGroup { [environment, storage] group in
+            group.addTask { await storage.leases.run { await access.quiesce($0) } }
+            group.addTask { await SpaceReclaimer(environment: environment, storage: storage).run() }
+        }
     }
 
     // MARK: Steps on other nodes

@@ -54,6 +54,11 @@ package final class BackendPaths: Sendable {
 
     var entries: [DiskID: Entry] { state.withLock { $0.entries } }
 
+    /// Whether a VM on this node has data of a backend disk open.
+    func isOpenInVM(_ id: DiskID) -> Bool {
+        !folder(of: id).allExports().isEmpty || (entries[id]?.path as? DirectDiskPath)?.hasDevices == true
+    }
+
     /// Calls the listener when a path, also a later one, is fenced or admitted again.
     func onFenceChange(_ listener: @escaping @Sendable () -> Void) { state.withLock { $0.listener = listener } }
 
@@ -105,7 +110,7 @@ package final class BackendPaths: Sendable {
     private func folder(of id: DiskID) -> DataPathFolder { DataPathFolder(runtime: runtime, backend: id) }
 
     private func makePath(_ id: DiskID, _ backend: DiskBackend) throws -> any DiskPath {
-        let process = try DataPathProcess(backendIn: folder(of: id), name: backend.location, host: host, logger: logger)
+        let process = try DataPathProcess(backendIn: folder(of: id), backend, host: host, logger: logger)
         guard let local = backend.local, DirectDiskPath.isAvailable else { return process }
         return DirectDiskPath(id, path: local.path, process: process, logger: logger)
     }
@@ -129,6 +134,7 @@ package final class BackendPaths: Sendable {
         logger.notice("restarting the data path of a disk: its settings changed", metadata: ["disk": "\(backend.location)"])
         // The connection starts the new process. VMs wait for the disk meanwhile.
         try await stopProcess(in: folder)
+        if let local = backend.local { (entries[id]?.path as? DirectDiskPath)?.relocate(to: local.path) }
         state.withLock { $0.entries[id]?.backend = backend }
     }
 

@@ -21,6 +21,8 @@ package struct DataPathProcess: DiskPath {
     private let program: String
     private let arguments: [String]
     private let targetName: String
+    /// Whether thick disks pass on discards. That is the case if the storage reserves no space for them.
+    private var passesDiscards = false
     private let changes = DataPathChanges()
     private let logger: Logger
 
@@ -38,10 +40,11 @@ package struct DataPathProcess: DiskPath {
     }
 
     /// The process of a backend disk, which ``DataPathFolder/backendFile`` describes.
-    init(backendIn folder: DataPathFolder, name: String, host: HostCapabilities, logger: Logger) throws {
+    init(backendIn folder: DataPathFolder, _ backend: DiskBackend, host: HostCapabilities, logger: Logger) throws {
         self.folder = folder
         program = try DetachedProgram.path(besideThisOne: "apus-diskd")
-        targetName = name
+        targetName = backend.location
+        passesDiscards = backend.rbd != nil
         arguments = [
             "--folder", folder.path, "--backend", folder.backendFile, "--machine-user", "\(host.machineUser.userID)", "--machine-ids",
             "\(host.users.range)",
@@ -85,7 +88,8 @@ package struct DataPathProcess: DiskPath {
     package func open(_ exports: [String: DataPathExport], of machine: UUID, for user: UInt32) throws -> [String: DiskAttachment] {
         try folder.export(exports.mapValues { $0.open(to: user) }, of: machine)
         return exports.keys.reduce(into: [:]) {
-            $0[$1] = .nbd(socket: folder.machineSocket, export: DataPathFolder.exportName(machine, disk: $1))
+            $0[$1] = .nbd(
+                socket: folder.machineSocket, export: DataPathFolder.exportName(machine, disk: $1), passesDiscards: passesDiscards)
         }
     }
     package func close(_ machine: UUID) throws { try folder.removeExports(of: machine) }

@@ -25,7 +25,7 @@ final class DirectDiskPath: DiskPath {
     }
 
     private let id: DiskID
-    private let path: String
+    private let location: Mutex<String>
     private let process: DataPathProcess
     private let names: DirectDeviceNames
     private let logger: Logger
@@ -35,10 +35,20 @@ final class DirectDiskPath: DiskPath {
 
     init(_ id: DiskID, path: String, process: DataPathProcess, logger: Logger) {
         self.id = id
-        self.path = path
+        location = Mutex(path)
         self.process = process
         self.logger = logger
         names = DirectDeviceNames(disk: id)
+    }
+
+    private var path: String { location.withLock { $0 } }
+    /// Whether a VM has a device on this disk.
+    var hasDevices: Bool { !MappedDevice.names(beginningWith: names.prefix).isEmpty }
+
+    /// Opens the disk at another path from now on. Existing devices keep the file that they have open.
+    func relocate(to path: String) {
+        location.withLock { $0 = path }
+        state.withLock { $0.blockDevice = nil }
     }
 
     func connect() async throws -> any ServingSession { try await process.connect() }

@@ -56,14 +56,16 @@ package actor ExtentLeases {
 
     /// Leases free space for as long as the handle exists.
     ///
+    /// - Parameter isDiscard: Whether the caller discards the space instead of storing data in it.
     /// - Throws: ``RoomWasTaken`` if the space was allocated in the meantime.
-    func reserve(_ extent: Extent) async throws -> ExtentHandle {
+    func reserve(_ extent: Extent, isDiscard: Bool = false) async throws -> ExtentHandle {
         guard let registry, let own = registry.nodeID else { throw APIError(.refused, "\(node) is not a member of a cluster.") }
         let (handle, id) = (ExtentHandle([extent]), UUID())
         entries.removeAll { $0.handle == nil }
         entries.append(Entry(handle: handle))
+        let change: LeaseChange = isDiscard ? .beginDiscard(node: own, id: id, extent: extent) : .reserve(node: own, id: id, extent: extent)
         try await registry.settle(
-            .changeLeases(change: .reserve(node: own, id: id, extent: extent)), isTaken: { $0.isAllocated(extent) },
+            .changeLeases(change: change), isTaken: { $0.isAllocated(extent) || isDiscard && !$0.isDiscardPending(for: extent) },
             isDone: { $0.protects([extent], for: own, under: id) })
         handle.grant(under: id, isWritable: true)
         return handle

@@ -79,7 +79,9 @@ package actor BackendMonitor {
                 let unit = UInt64(info.f_frsize)
                 continuation.yield(.fileSystem(availableBytes: UInt64(info.f_bavail) * unit, totalBytes: UInt64(info.f_blocks) * unit))
             } else {
-                continuation.yield(.failed("\(String(cString: strerror(errno))). Make sure that it is mounted, and that the file exists."))
+                let cause = String(cString: strerror(errno))
+                let remedy = "If the file was moved, attach it with: apus disk add local NEW-PATH --label LABEL"
+                continuation.yield(.failed("\(cause). Make sure that it is mounted, and that the file exists. \(remedy)"))
             }
         }
         for await reading in readings { return reading }

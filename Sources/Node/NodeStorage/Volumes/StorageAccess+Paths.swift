@@ -105,6 +105,9 @@ extension StorageAccess {
 
     // MARK: Backend disks
 
+    /// Whether a VM on this node has data of a backend disk open.
+    package nonisolated func isOpenInVM(_ disk: DiskID) -> Bool { backends?.isOpenInVM(disk) == true }
+
     /// Applies the configured backend disks now, and waits for the processes of removed disks to exit.
     package func updateBackends() async { await backends?.update() }
 

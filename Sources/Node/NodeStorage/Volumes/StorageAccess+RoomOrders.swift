@@ -173,15 +173,24 @@ extension StorageAccess {
     func reclaiming<Result>(
         on disk: DiskID, in registry: any MachineRegistry, _ body: () async throws -> Result
     ) async throws -> Result {
+        try await suspendingDiscards(on: disk, in: registry) { isSuspended in
+            try await reclaiming(on: disk, in: registry, mayPurge: isSuspended, body)
+        }
+    }
+
+    /// - Parameter mayPurge: False while a discard holds free space, which must not cost a deleted VM.
+    private func reclaiming<Result>(
+        on disk: DiskID, in registry: any MachineRegistry, mayPurge: Bool, _ body: () async throws -> Result
+    ) async throws -> Result {
         var awaited: Set<ExtentLease> = []
         while true {
-            let leases = await registry.state?.leasesOfFreedSpace(on: disk) ?? []
+            let leases = await registry.state.map { $0.leasesOfFreedSpace(on: disk) + $0.discardLeases(on: disk) } ?? []
             do { return try await body() } catch let error as VolumeError where error.isWantOfRoom {
                 // Space that was just freed is preferred to that of a deleted VM.
                 let new = leases.filter { awaited.insert($0).inserted }
                 if await registry.awaitRelease(of: new) != new { continue }
                 let deleted = await registry.state?.deletedMachines?.first { $0.machine.disks.contains(disk) }
-                guard let deleted else {
+                guard let deleted, mayPurge else {
                     guard let lease = leases.first, let holder = await registry.state?.name(of: lease.node) else { throw error }
                     throw APIError(
                         .failed, "\(error) More space becomes available when \(holder) has finished using it or is fenced.", node: name)

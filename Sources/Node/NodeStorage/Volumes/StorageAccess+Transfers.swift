@@ -46,7 +46,10 @@ extension StorageAccess {
         case .image: _ = try await give([request], on: volume, in: registry, commit: commit)
         // One deleted VM must not displace another.
         case .deletedDisk:
-            _ = try await volume.give([request], besides: { try await registry.use(of: volume.disk.id, besides: UUID()) }, commit: commit)
+            let disk = volume.disk.id
+            _ = try await suspendingDiscards(on: disk, in: registry) { _ in
+                try await volume.give([request], besides: { try await registry.use(of: disk, besides: UUID()) }, commit: commit)
+            }
         }
     }
 

@@ -21,6 +21,10 @@ package actor StorageAccess {
     package nonisolated let leases: ExtentLeases
     /// The images that this node is removing as the coordinator.
     var imageRemovals: Set<ImageName> = []
+    /// The volumes on which this node is discarding freed space.
+    var activeDiscards: Set<DiskID> = []
+    /// The number of allocations in progress on each volume. They interrupt its discards.
+    var allocationCounts: [DiskID: Int] = [:]
     private let node: NodeName
     let logger: Logger
     /// Two disks must not get one label.

@@ -48,7 +48,7 @@ package struct VolumeAllocator: NodeComponent {
         try await requireQuorum(to: "initialize a disk")
         guard peers.isCoordinator else { return try await coordinator().call(Endpoints.initializeDisk, body: request) }
         do {
-            try await requireUnused(request.disk)
+            try await requireUnused(request.disk, force: request.force)
             let status = try await storage.initialize(request.disk, label: request.label, cluster: peers.cluster, force: request.force)
             try await registry.takeIntoUse(status, requestedBy: requester)
             return status
@@ -109,7 +109,7 @@ package struct VolumeAllocator: NodeComponent {
     }
 
     /// What the configuration says of a disk outweighs `--force`: machines, or the witness, are on it.
-    private func requireUnused(_ id: DiskID) async throws(APIError) {
+    private func requireUnused(_ id: DiskID, force: Bool) async throws {
         guard let state = await registry.state else { return }
         if state.witness.witness == .disk(id: id) {
             throw error(
@@ -123,10 +123,11 @@ package struct VolumeAllocator: NodeComponent {
         guard users.isEmpty else {
             throw error(.refused, "\(id) is used by \(users.joined(separator: ", ")). Delete or move that data first.")
         }
-        if let lease = await registry.awaitRelease(of: state.leases(on: id)).first {
+        if let lease = await registry.awaitRelease(of: state.leases(on: id).filter { $0.isDiscard != true }).first {
             throw error(
                 .refused, "\(state.name(of: lease.node)) is still using \(id). Wait for its operation, or start that node if it is down.")
         }
+        if force { try await registry.cancelDiscards(on: id) }
     }
 
     private func coordinator() throws(APIError) -> NodeClient {

@@ -19,7 +19,8 @@ struct AddVolume: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Add a volume in a file or on an empty block device.",
             discussion: """
-                A local volume needs a cluster of one node. If the path already contains a volume, the command attaches it.
+                A local volume needs a cluster of one node. If the path already contains a volume, the command attaches it. \
+                Use it also after you have moved the file or device of a volume.
 
                 EXAMPLES
                   apus disk add local /srv/data.img --size 200G --label data
@@ -42,7 +43,7 @@ struct AddVolume: AsyncParsableCommand {
             abstract: "Add a volume on a Ceph RBD image.",
             discussion: """
                 Every node must be up, have the package librbd1, and reach Ceph. If the image already contains a volume, the command \
-                attaches it. By default, it reads /etc/ceph/ceph.conf and /etc/ceph/ceph.client.USER.keyring, for the user apus.
+                attaches it, also after a rename. By default, it reads /etc/ceph/ceph.conf and /etc/ceph/ceph.client.USER.keyring, for the user apus.
 
                 EXAMPLES
                   apus disk add ceph apus/ceph1 --size 2T --label ceph1

@@ -67,6 +67,10 @@ struct DiskCommand: AsyncParsableCommand {
                     "\n\nThe \(disk.backend == nil ? "LUN" : "disk") of \(label(disk)) has grown to \(Units.bytes(grown)). "
                     + "To use the new space, run: apus disk grow \(label(disk))"
             }
+            for disk in disks {
+                guard let pending = disk.pendingDiscardByteCount else { continue }
+                text += "\n\nApus is returning \(Units.bytes(pending)) of free space on \(label(disk)) to Ceph."
+            }
             let deleted = disks.reduce(0) { $0 + ($1.deletedByteCount ?? 0) }
             guard deleted > 0 else { return text }
             return text + "\n\nDeleted VMs use another \(Units.bytes(deleted)). This space is reclaimed automatically when it is needed. "

@@ -194,6 +194,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .confirmUser: 12
         case .setNetwork, .removeNetwork: 8
         case .changeVolume(.addBackend), .changeVolume(.updateImage), .changeVolume(.removeBackend): ClusterState.backendLevel
+        case .changeVolume(.moveLocalDisk), .changeLeases(.beginDiscard), .changeLeases(.endDiscard): ClusterState.outcomeLevel
         case .changeVolume: ClusterState.volumeLevel
         case .changeReplicas(.add(_, _, _, let options)) where options.isApplicationConsistent != nil: ClusterState.recoveryLevel
         case .changeReplication(_, .configure(_, let settings)) where settings.isApplicationConsistent != nil,

@@ -60,6 +60,8 @@ public struct ClusterState: Hashable, Sendable, Codable {
     public var transfers: [ExtentTransfer]?
     /// Space on which nodes may have I/O, besides the extents of their own VMs; nil for none. From level 16 on.
     public var leases: [ExtentLease]?
+    /// Freed space on Ceph volumes that may still hold data, sorted and merged; nil for none. From level 22 on.
+    public var pendingDiscards: [Extent]?
     /// The last tasks that committed their change, oldest first; nil for none. From level 17 on.
     public var taskReceipts: [TaskReceipt]?
     /// The lost protections that an event has reported; nil for none. From level 17 on.

@@ -12,6 +12,8 @@ public struct ExtentLease: Hashable, Sendable, Codable {
     public var index: UInt64
     /// The leased space.
     public var extents: [Extent]
+    /// True if the node is discarding the space; otherwise nil. From level 22 on.
+    public var isDiscard: Bool?
 
     /// Creates a lease.
     public init(node: NodeID, id: UUID, index: UInt64, extents: [Extent]) {
@@ -27,4 +29,8 @@ public enum LeaseChange: Hashable, Sendable, Codable {
     case release(leases: [ExtentLease])
     /// Leases free space for temporary data. Rejected if a part of it is allocated. Safe to repeat. From level 19 on.
     case reserve(node: NodeID, id: UUID, extent: Extent)
+    /// Leases a part of ``ClusterState/pendingDiscards`` that has no other lease. Safe to repeat. From level 22 on.
+    case beginDiscard(node: NodeID, id: UUID, extent: Extent)
+    /// Removes space from ``ClusterState/pendingDiscards``. Safe to repeat. From level 22 on.
+    case endDiscard(extents: [Extent])
 }

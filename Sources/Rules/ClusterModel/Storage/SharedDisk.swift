@@ -99,6 +99,8 @@ public struct SharedDiskStatus: Hashable, Sendable, Codable {
     public var volumeState: VolumeState?
     /// The nodes that hold an ``ExtentLease`` on the volume; nil for none.
     public var leasedBy: [String]?
+    /// The free space that has not been returned to Ceph yet; nil for none.
+    public var pendingDiscardByteCount: UInt64?
     /// nil for a LUN of the SAN.
     public var backend: BackendSummary?
 

@@ -59,8 +59,10 @@ public enum VolumeChange: Hashable, Sendable, Codable {
     case endTransfer(id: UUID)
     /// Makes the nodes open a disk, which is not a volume of the cluster yet. From level 20 on.
     case addBackend(disk: DiskID, backend: DiskBackend)
-    /// Replaces the monitors and credentials of a Ceph image. From level 20 on.
+    /// Replaces the name, monitors and credentials of a Ceph image. From level 20 on.
     case updateImage(disk: DiskID, image: RBDImage)
+    /// Replaces the path of a local disk. From level 22 on.
+    case moveLocalDisk(disk: DiskID, path: String)
     /// Makes the nodes close a disk. Rejected while it is a volume of the cluster. From level 20 on.
     case removeBackend(disk: DiskID)
 }

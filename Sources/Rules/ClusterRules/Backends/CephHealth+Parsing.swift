@@ -22,7 +22,9 @@ extension CephHealth {
         let map: OSDMap = try decodeCephOutput(osdDump, of: "osd dump")
         let usage: Usage = try decodeCephOutput(usage, of: "df")
         guard let pool = map.pools.first(where: { $0.poolName == name }) else {
-            throw CephOutputError(description: "The pool does not exist. If it was renamed, restore the name \(name).")
+            throw CephOutputError(
+                description: "The pool does not exist. If it was renamed, attach each of its volumes with: "
+                    + "apus disk add ceph NEW-POOL/IMAGE --label LABEL")
         }
         self.init(pool: name, size: pool.size, minSize: pool.minSize, statistics: nil)
         poolFlags = Set(pool.flagsNames.components(separatedBy: ","))

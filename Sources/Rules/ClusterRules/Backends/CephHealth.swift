@@ -79,7 +79,8 @@ public struct CephHealth: Hashable, Sendable {
         if poolFlags.contains("full") || clusterFlags.contains("full") {
             return BackendProblem(
                 .full, "Ceph pool \(pool) is full.",
-                remedy: "VMs pause when they need more space. " + (poolFlags.contains("full_quota") ? quota : capacity))
+                remedy: "VMs pause when they need more space. To free space, delete VMs with `apus vm delete --purge`. "
+                    + (poolFlags.contains("full_quota") ? quota : capacity))
         }
         let isNearQuota = statistics?.quotaUsage ?? 0 >= Self.quotaWarningLevel
         guard isNearQuota || !poolFlags.isDisjoint(with: ["nearfull", "backfillfull"]) else { return nil }

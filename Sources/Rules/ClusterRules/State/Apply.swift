@@ -128,6 +128,7 @@ public func apply(
     case .removeReceiver(let name): try state.removeReceiver(name, at: place)
     case .recordDeliveries(let reports): state.recordDeliveries(reports, at: place)
     }
+    state.pruneDiscards()
 }
 
 extension ClusterState {

@@ -49,6 +49,15 @@ extension ClusterState {
         recordEvent(.backendChanged, with: DiskBackend.rbd(image).eventFields(id), at: place)
     }
 
+    mutating func moveLocalDisk(_ id: DiskID, to path: String, at place: CommandPlace) throws(CommandRejection) {
+        guard let current = backends?[id]?.local else { throw .unknownDisk(id) }
+        guard current.path != path else { return }
+        let backend = DiskBackend.local(LocalDisk(node: current.node, path: path))
+        if let other = disk(at: backend) { throw .diskKnown(other) }
+        backends?[id] = backend
+        recordEvent(.backendChanged, with: backend.eventFields(id), at: place)
+    }
+
     mutating func removeBackend(_ id: DiskID, at place: CommandPlace) throws(CommandRejection) {
         guard let backend = backends?[id] else { throw .unknownDisk(id) }
         if let label = volumes[id] { throw .diskInUse(id, by: "the volume \(label)") }

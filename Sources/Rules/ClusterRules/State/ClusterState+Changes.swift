@@ -99,6 +99,7 @@ extension ClusterState {
     }
 
     mutating func dropDeletedMachines(where isGone: (DeletedMachine) -> Bool) {
+        scheduleDiscard(of: (deletedMachines ?? []).filter(isGone).flatMap(\.machine.allExtents))
         deletedMachines?.removeAll(where: isGone)
         if deletedMachines?.isEmpty == true { deletedMachines = nil }
     }

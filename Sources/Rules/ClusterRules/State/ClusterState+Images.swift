@@ -25,8 +25,9 @@ extension ClusterState {
     }
 
     mutating func removeImage(_ name: ImageName, at place: CommandPlace) throws(CommandRejection) {
-        guard images?[name] != nil else { throw .unknownImage(name) }
+        guard let image = images?[name] else { throw .unknownImage(name) }
         try checkIsUnused(name)
+        scheduleDiscard(of: [image.extent])
         images?[name] = nil
         recordEvent(.imageRemoved, with: ["image": name.rawValue], at: place)
     }

@@ -19,12 +19,15 @@ extension ClusterState {
             guard leases?.contains(where: { $0.node == node && $0.id == id }) != true else { return }
             guard disks[extent.disk] != nil, !isAllocated(extent) else { throw .invalidSetting("The space is no longer free. Try again.") }
             leases = (leases ?? []) + [ExtentLease(node: node, id: id, index: place.index, extents: [extent])]
+        case .beginDiscard(let node, let id, let extent): try beginDiscard(of: extent, by: node, id: id, at: place)
+        case .endDiscard(let extents): pendingDiscards = pendingDiscards?.excluding(extents)
         case .release(let released): dropLeases(where: Set(released).contains)
         }
     }
 
     /// Leases the extents that a VM loses to its owner, which may still have I/O on them.
     mutating func leaseExtents(of vm: ClusterMachine, keeping kept: [Extent] = [], at place: CommandPlace) {
+        scheduleDiscard(of: Array(Set(vm.machine.allExtents).subtracting(kept)))
         guard hasLevel(Self.concurrencyLevel), nodes[vm.owner]?.presence.isHarmless == false else { return }
         let lost = Set(vm.machine.allExtents).subtracting(kept)
             .sorted { ($0.disk, $0.byteOffset, $0.byteCount) < ($1.disk, $1.byteOffset, $1.byteCount) }
@@ -33,13 +36,15 @@ extension ClusterState {
     }
 
     mutating func dropLeases(where isEnded: (ExtentLease) -> Bool) {
+        // A spool, or a late write, leaves data in leased space.
+        scheduleDiscard(of: (leases ?? []).filter { $0.isDiscard != true && isEnded($0) }.flatMap(\.extents))
         leases?.removeAll(where: isEnded)
         if leases?.isEmpty == true { leases = nil }
     }
 
     // MARK: Allocation
 
-    private var allocatedExtents: Set<Extent> {
+    var allocatedExtents: Set<Extent> {
         var extents = Set(machines.values.flatMap(\.machine.allExtents))
         extents.formUnion((deletedMachines ?? []).flatMap(\.machine.allExtents))
         extents.formUnion((images ?? [:]).values.map(\.extent))
@@ -52,9 +57,9 @@ extension ClusterState {
     /// The leases with an extent on a volume.
     public func leases(on disk: DiskID) -> [ExtentLease] { (leases ?? []).filter { $0.extents.contains { $0.disk == disk } } }
 
-    /// The leases that delay the reuse of freed space on a volume.
+    /// The leases that delay the reuse of freed space on a volume. It omits ``discardLeases(on:)``, which end on request.
     public func leasesOfFreedSpace(on disk: DiskID) -> [ExtentLease] {
-        let candidates = leases(on: disk)
+        let candidates = leases(on: disk).filter { $0.isDiscard != true }
         guard !candidates.isEmpty else { return [] }
         let allocated = allocatedExtents
         return candidates.filter { $0.extents.contains { $0.disk == disk && !allocated.contains($0) } }

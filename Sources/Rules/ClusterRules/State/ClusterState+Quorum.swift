@@ -130,7 +130,9 @@ extension ClusterState {
         let wasInClear = !hasLevel(Self.sealingLevel) && witness.witness != .none && !isYounger(than: Self.shortestInClear, at: place.time)
         if new >= Self.sealingLevel, authority != nil, wasInClear || !hasLevel(Self.sealingLevel) && !evicted.isEmpty { areKeysDue = true }
         if new >= Self.recoveryLevel, !knownRelocations.isEmpty { relocatedVMs = knownRelocations }
+        let knewDiscards = hasLevel(Self.outcomeLevel)
         level = new
+        if !knewDiscards { scheduleDiscardOfAllFreeSpace() }
         for (name, vm) in machines where vm.generationID == nil { renewGenerationID(of: name, at: place) }
         startTokenPeriods(at: place)
         recordEvent(.levelRaised, with: ["level": String(new)], at: place)

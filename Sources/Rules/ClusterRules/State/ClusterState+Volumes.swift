@@ -15,8 +15,10 @@ extension ClusterState {
         case .commitTransfer(let id): try commitTransfer(id)
         case .addBackend(let disk, let backend): try addBackend(backend, as: disk, at: place)
         case .updateImage(let disk, let image): try updateImage(image, of: disk, at: place)
+        case .moveLocalDisk(let disk, let path): try moveLocalDisk(disk, to: path, at: place)
         case .removeBackend(let disk): try removeBackend(disk, at: place)
         case .endTransfer(let id):
+            scheduleDiscard(of: transfer(id)?.extents.map(\.extent) ?? [])
             transfers?.removeAll { $0.id == id }
             if transfers?.isEmpty == true { transfers = nil }
         }

@@ -48,6 +48,9 @@ extension ClusterState {
         if !deleted.isEmpty { (disk.deletedExtents, disk.deletedByteCount) = (deleted, deleted.reduce(0) { $0 + $1.byteCount }) }
         let holders = Set(leases(on: disk.id).map { name(of: $0.node) })
         disk.leasedBy = holders.isEmpty ? nil : holders.sorted()
+        let outside = Extent(disk: disk.id, disk.byteCount..<UInt64.max)
+        let pending = (pendingDiscards ?? []).filter { $0.disk == disk.id }.excluding(disk.extents.map(\.extent) + [outside])
+        disk.pendingDiscardByteCount = pending.isEmpty ? nil : pending.reduce(0) { $0 + $1.byteCount }
         disk.extentLimit = extentLimit
         disk.volumeState = disks[disk.id].map { $0.isDraining == true ? .draining : .active } ?? .unused
         return disk
