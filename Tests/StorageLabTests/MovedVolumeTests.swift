@@ -55,33 +55,31 @@ struct MovedVolumeTests {
         }
     }
 
-    @Test("A LUN gets another number, and then another target", .timeLimit(.minutes(8)))
+    @Test("A LUN gets another number during a restart of the array, and then another target", .timeLimit(.minutes(8)))
     func san() async throws {
         try await withVM(on: .iscsi) { shell in
             let disk = try #require(try await shell.client.disks().first { $0.freeByteCount != nil })
-            func tgtadm(_ arguments: String...) async throws {
-                _ = try await shell.lab.san.check(["sh", "-ec", arguments.map { "tgtadm --lld iscsi " + $0 }.joined(separator: "\n")])
-            }
-            func map(target: Int, lun: Int) async throws {
+            let file = shell.lab.nodes[0].configurationFolder + "/node.yaml"
+            let settings = try String(contentsOfFile: file, encoding: .utf8)
+            let target = String(try #require(settings.firstMatch(of: /iqn[^\s"]*\.san/)).0)
+            /// Ends all sessions, and maps only the volume.
+            func map(to target: String, lun: Int) async throws {
                 let identity = "vendor_id=\(disk.vendor),product_id=\(disk.product),scsi_id=\(disk.serial),scsi_sn=\(disk.serial)"
-                try await tgtadm(
-                    "--mode logicalunit --op new --tid \(target) --lun \(lun) -b \(try shell.lab.backingFile(lun: disk.lun))",
-                    "--mode logicalunit --op update --tid \(target) --lun \(lun) --params \(identity)")
+                let steps = [
+                    "target --op delete --force", "target --op new -T \(target)",
+                    "logicalunit --op new --lun \(lun) -b \(try shell.lab.backingFile(lun: disk.lun))",
+                    "logicalunit --op update --lun \(lun) --params \(identity)", "target --op bind -I ALL",
+                ]
+                let script = steps.map { "tgtadm --lld iscsi --tid 1 --mode " + $0 }.joined(separator: "\n")
+                _ = try await shell.lab.san.check(["sh", "-ec", script])
             }
-            try await whileOff(shell) {
-                try await tgtadm("--mode logicalunit --op delete --tid 1 --lun \(disk.lun)")
-                try await map(target: 1, lun: 9)
-            }
+            try await map(to: target, lun: 9)
+            try #require(try await eventually(within: 120, every: 500) { (try? await shell.client.disks())?.map(\.lun) == [9] })
             try await requireVM(shell, at: nil)
 
             try await whileOff(shell) {
-                let (file, target) = (shell.lab.nodes[0].configurationFolder + "/node.yaml", "iqn.2025-01.io.apus.lab:moved")
-                try await tgtadm(
-                    "--mode logicalunit --op delete --tid 1 --lun 9", "--mode target --op new --tid 2 -T \(target)",
-                    "--mode target --op bind --tid 2 -I ALL")
-                try await map(target: 2, lun: 5)
-                let text = try String(contentsOfFile: file, encoding: .utf8).replacing(/iqn[^\s"]*\.san/, with: target)
-                try Data(text.utf8).write(to: URL(filePath: file))
+                try await map(to: target + ".moved", lun: 5)
+                try Data(settings.replacing(target, with: target + ".moved").utf8).write(to: URL(filePath: file))
             }
             try await requireVM(shell, at: nil)
         }
