@@ -10,13 +10,15 @@ struct TemplateLabTests {
         try await withLab { shell in
             try await shell.createMachine("base", mebibytes: 2, isThin: true)
             try await shell.refuse("apus vm deploy base web", with: "is not a template")
-            try await shell.run("apus vm set base boot=network template=yes; apus vm set base tags=web")
+            try await shell.run(
+                "apus vm snapshot create base secret; apus vm set base boot=network template=yes; apus vm set base tags=web")
             for command in ["start base", "set base vcpus=2", "snapshot create base first"] {
                 try await shell.refuse("apus vm \(command)", with: "is a template")
             }
             try await shell.run("apus vm deploy base web --count 2 --ip 192.0.2.11/24 --gateway 192.0.2.1", on: 1)
             try await shell.compare("web2", with: "base")
             try await shell.refuse("apus vm deploy base db web1", with: "already exists")
+            try await shell.refuse("apus vm snapshot revert web2 secret --yes", with: "has no snapshot")
             try await shell.refuse("apus vm deploy base db --ip 192.0.2.12/24", with: "web2 already has the address")
             try await shell.refuse("apus vm show db", with: "no VM db")
             try await shell.run("apus vm start web2 --on n1; grep -q 192.0.2.12/24 /run/apus/machines/web2/seed.iso")

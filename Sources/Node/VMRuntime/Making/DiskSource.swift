@@ -11,6 +11,8 @@ package enum DiskSource: Sendable {
     case stored(StoredBytes)
     /// A disk of another VM.
     case disk(GuestDisk)
+    /// The current content of a disk of a template. Its snapshots can hold the identity and the secrets that were removed from the guest.
+    case template(GuestDisk)
     /// In a backup that is open as long as the machine is made.
     case backup(PiecedDisk)
     /// A disk of a replica at one of its recovery points.
@@ -20,7 +22,7 @@ package enum DiskSource: Sendable {
         switch self {
         case .file(let image): image.byteCount
         case .stored(let bytes): bytes.byteCount
-        case .disk(let disk): disk.byteCount
+        case .disk(let disk), .template(let disk): disk.byteCount
         case .backup(let disk): disk.byteCount
         case .recoveryPoint(let disk): disk.byteCount
         }
@@ -34,6 +36,8 @@ package enum DiskSource: Sendable {
         case .backup(let disk): ThinRoom.first(for: disk.byteCount, used: disk.thinByteCount)
         case .recoveryPoint(let source):
             ThinRoom.first(for: disk.byteCount, used: try await ThinImage.neededByteCount(for: source) { _ in })
+        case .template(let source):
+            ThinRoom.first(for: disk.byteCount, used: try await source.thinImage?.neededByteCount() ?? source.byteCount)
         case .disk(let source):
             // The copy of a thin disk includes its snapshots.
             source.thinImage.map { max($0.room.byteCount, ThinRoom.first(for: disk.byteCount)) }
@@ -54,7 +58,7 @@ package enum DiskSource: Sendable {
             let total = Double(bytes.byteCount)
             try await disk.copy(bytes, isBlank: true) { progress(Double($0) / total) }
         case .recoveryPoint(let source): try await disk.copy(source, isBlank: true) { progress(Double($0) / Double(source.byteCount)) }
-        case .disk(let source): try await source.write(to: disk, progress: progress)
+        case .disk(let source), .template(let source): try await source.write(to: disk, progress: progress)
         case .backup(let source):
             let total = Double(source.byteCount)
             let end = source.byteCount / UInt64(disk.blockByteCount) * UInt64(disk.blockByteCount)
@@ -72,6 +76,10 @@ package enum DiskSource: Sendable {
             try await disk.fill(from: bytes) { progress(Double($0) / total) }
         case .recoveryPoint(let source): try await disk.fill(from: source) { progress(Double($0) / Double(source.byteCount)) }
         case .disk(let source): try await source.write(to: disk, progress: progress)
+        case .template(let source):
+            guard let image = source.thinImage else { return try await source.write(to: disk, progress: progress) }
+            let total = Double(image.room.byteCount)
+            try await image.write(to: disk) { progress(Double($0) / total) }
         case .backup(let source):
             let total = Double(source.byteCount)
             try await disk.fill(from: source) { progress(Double($0) / total) }

@@ -206,7 +206,8 @@ package actor MachineMaker: MachinePart {
         var sources: [String: DiskSource] = [:]
         for disk in machine.definition.disks where definition.disks.contains(where: { $0.name == disk.name }) {
             do {
-                sources[disk.name] = .disk(try await storage.open(disk, of: machine))
+                let source = try await storage.open(disk, of: machine)
+                sources[disk.name] = machine.definition.isTemplate == true ? .template(source) : .disk(source)
             } catch { throw translate(error, while: "Copying \(machine.name)") }
         }
         return sources
