@@ -25,6 +25,14 @@ struct TemplateTests {
         try #require(try VMDefinitionFile.change(definition, key, to: value))
     }
 
+    @Test("The log's rules read exactly the static addresses of a deployment", arguments: [[], ["192.0.2.11/24", "2001:db8::11/64"]])
+    func deployedAddresses(texts: [String]) throws {
+        let addresses = try texts.map { try #require(IPNetwork($0)) }
+        var request = DeployRequest(vms: [DeployedVM(name: VMName(unchecked: "web"), addresses: addresses)])
+        request.nameservers = [try #require(IPNetwork("192.0.2.53"))]
+        #expect(try request.definitions(from: template, among: []).map(\.deployedAddresses) == [addresses])
+    }
+
     @Test("The largest deployment gives each VM its own identity, address and key")
     func largest() throws {
         let first = try #require(IPNetwork("10.0.0.10/16"))

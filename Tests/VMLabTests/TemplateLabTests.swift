@@ -36,6 +36,8 @@ struct TemplateLabTests {
             try await shell.run("apus vm set base firmware=uefi template=yes; apus vm move base --to n2")
             try await shell.run("apus vm deploy base a --count 10 & apus vm deploy base b --count 10; wait $!")
             for name in ["a10", "b10"] { try await shell.compare(name, with: "base") }
+            let race = "for vm in c d e; do apus vm deploy base $vm --ip 192.0.2.13/24 & done; wait"
+            #expect(try await shell.run(race).ranges(of: "already has the address").count == 2)
             #expect(try await shell.run("apus vm deploy base large --disk-size 1G --memory 128M --start").contains("running"))
         }
     }

@@ -37,6 +37,8 @@ public struct CreateMachineRequest: Hashable, Sendable, Codable {
     public var copyOf: VMName?
     /// If true, the first start moves the VM to a node that is clearly better than the one that created it.
     public var startsOnBestNode: Bool?
+    /// If true, the request fails if another VM on the network was deployed with one of the static IP addresses.
+    public var requiresUniqueIPAddresses: Bool?
     public init(
         definition: VMDefinition, volume: String? = nil, image: String? = nil, images: [String: String]? = nil,
         originals: [String: OriginalDisk]? = nil, copyOf: VMName? = nil, startsOnBestNode: Bool? = nil
@@ -70,6 +72,8 @@ public struct AllocationRequest: Hashable, Sendable, Codable {
     public var owner: NodeName
     /// What thin disks are to have, in bytes and by name; nil, and for others, as much as an empty one begins with.
     public var thinRoom: [String: UInt64]?
+    /// See ``CreateMachineRequest/requiresUniqueIPAddresses``.
+    public var requiresUniqueIPAddresses: Bool?
     public init(definition: VMDefinition, volume: String?, owner: NodeName, thinRoom: [String: UInt64]? = nil) {
         self.thinRoom = thinRoom
         self.definition = definition

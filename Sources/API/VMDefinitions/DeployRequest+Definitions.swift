@@ -121,6 +121,7 @@ extension DeployRequest {
     /// A configuration in version 2. All adapters but the first use DHCP.
     private func networkConfiguration(_ addresses: [IPNetwork], adapters: [VMInterface]) throws(DefinitionErrors) -> String {
         func list(_ items: [String]) -> String { "[" + items.map(VMDefinitionFile.doubleQuoted).joined(separator: ", ") + "]" }
+        // The log reads this line to detect concurrent deployments. See `VMDefinition.deployedAddresses`.
         var first = addresses.isEmpty ? ["dhcp4: true"] : ["addresses: \(list(addresses.map(\.description)))"]
         var routes: [String] = []
         for gateway in gateways ?? [] where addresses.contains(where: { $0.isSix == gateway.isSix }) {

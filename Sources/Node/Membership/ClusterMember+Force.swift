@@ -94,8 +94,15 @@ extension ClusterMember {
 extension ClusterCommand {
     /// What it is, in words: "set quorum options".
     var phrase: String {
-        if case .transaction(let commands, _) = self, commands.count == 2, case .recordTask = commands[1] { return commands[0].phrase }
-        if case .transaction(let commands, _) = self { return commands.map(\.phrase).joined(separator: " and ") }
+        if case .transaction(let commands, _) = self {
+            let changes = commands.filter { command in
+                switch command {
+                case .recordTask, .checkAddresses: false
+                default: true
+                }
+            }
+            return changes.map(\.phrase).joined(separator: " and ")
+        }
         // A case with values is reflected as one child that bears the name of the case.
         let name = Mirror(reflecting: self).children.first?.label ?? "\(self)"
         return name.reduce(into: "") { $0 += $1.isUppercase ? " " + $1.lowercased() : String($1) }

@@ -82,7 +82,7 @@ package protocol MachineRegistry: OwnershipLog, OwnershipMode {
     /// Takes an incomplete machine into the cluster, before anything is written to the room chosen for it. `record` will be its first.
     ///
     /// - Throws: ``RoomWasTaken`` when that room belongs to another machine already.
-    func add(_ machine: VirtualMachine, _ record: OwnershipRecord) async throws
+    func add(_ machine: VirtualMachine, _ record: OwnershipRecord, requiresUniqueIPAddresses: Bool) async throws
     /// Its disks are as they should be: it can be started from now on.
     func complete(_ machine: VirtualMachine, requestedBy: String) async throws
     /// It is to go, and is not started any more. Refused unless this node owns it and it is stopped.

@@ -38,6 +38,8 @@ extension MachineService {
         // Other operations can take the template's lock between two copies.
         let current = try await machine(name).machine.definition
         guard current.id == template.id, current.isTemplate == true else { throw error(.refused, "\(name) is no longer a template.") }
-        return try await createMachine(CreateMachineRequest(definition: definition, volume: volume, copyOf: name, startsOnBestNode: true))
+        var request = CreateMachineRequest(definition: definition, volume: volume, copyOf: name, startsOnBestNode: true)
+        request.requiresUniqueIPAddresses = true
+        return try await createMachine(request)
     }
 }

@@ -292,7 +292,9 @@ extension MachineService: MachineOperations {
             id: id, name: name, owner: own, macAddresses: replacementMACAddresses(for: definition, among: others))
         do {
             try await Job.completing(Endpoints.restoreMachine.description, subject: name) {
-                try await registry.settle(command, requestedBy: requester) { $0.machines[name]?.machine.definition.id == id }
+                try await registry.settle([command] + state.addressChecks(of: name), if: [], requestedBy: requester) {
+                    $0.machines[name]?.machine.definition.id == id
+                }
             }
         } catch { throw translate(error, while: "Restoring \(name)") }
         if name != definition.name {

@@ -61,7 +61,7 @@ extension MemoryRuntime {
     func settle(_ command: ClusterCommand, requestedBy: String?, isDone: @Sendable (ClusterState) -> Bool) throws { throw unsupported }
     func takeIntoUse(_ disk: SharedDiskStatus, requestedBy: String) throws { throw unsupported }
     func use(of disk: DiskID, besides machine: UUID) throws -> VolumeUse? { throw unsupported }
-    func add(_ machine: VirtualMachine, _ record: OwnershipRecord) throws { throw unsupported }
+    func add(_ machine: VirtualMachine, _ record: OwnershipRecord, requiresUniqueIPAddresses: Bool) throws { throw unsupported }
     func complete(_ machine: VirtualMachine, requestedBy: String) throws { throw unsupported }
     func retire(_ machine: VirtualMachine, requestedBy: String) throws { throw unsupported }
     func remove(_ machine: VirtualMachine, requestedBy: String) throws { throw unsupported }

@@ -210,6 +210,7 @@ extension CreateMachineRequest: Described {
             "images": "Source image of any disk, by disk name. The values are the same as for image.",
             "originals": "Expected size and checksum of the source images, by disk name. Images that do not match are rejected.",
             "copyOf": "Stopped VM whose disks are cloned.",
+            "requiresUniqueIPAddresses": "Fail if another VM on the network was deployed with one of the static IP addresses.",
             "startsOnBestNode": "Select the best node at the first start. By default, the VM starts on the node that created it.",
         ]
     }

@@ -66,7 +66,7 @@ extension DiskOwnership {
         return try? await read(machine)
     }
     package func use(of disk: DiskID, besides machine: UUID) async throws -> VolumeUse? { nil }
-    package func add(_ machine: VirtualMachine, _ record: OwnershipRecord) async throws {}
+    package func add(_ machine: VirtualMachine, _ record: OwnershipRecord, requiresUniqueIPAddresses: Bool) async throws {}
     package func complete(_ machine: VirtualMachine, requestedBy: String) async throws {}
     package func remove(_ machine: VirtualMachine, requestedBy: String) async throws {}
     package func want(_ desired: DesiredState, of machine: VMName, requestedBy: String?) async throws {}

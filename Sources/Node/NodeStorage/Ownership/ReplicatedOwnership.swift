@@ -297,13 +297,16 @@ package struct ReplicatedOwnership: MachineRegistry {
         return use
     }
 
-    package func add(_ machine: VirtualMachine, _ record: OwnershipRecord) async throws {
+    package func add(_ machine: VirtualMachine, _ record: OwnershipRecord, requiresUniqueIPAddresses: Bool) async throws {
         try await takeIntoUse(machine)
-        guard let owner = try await currentState().node(named: record.owner)?.id else {
+        let state = try await currentState()
+        guard let owner = state.node(named: record.owner)?.id else {
             throw APIError(.refused, "\(record.owner) is not a member of the cluster.", node: node)
         }
+        let addition = ClusterCommand.addMachine(machine: machine, owner: owner, epoch: record.epoch)
+        let checks = state.addressChecks(of: machine.name, includingIPAddresses: requiresUniqueIPAddresses)
         let isTaken = { @Sendable (state: ClusterState) in state.machines[machine.name] == nil && state.isRoomTaken(of: machine) }
-        try await settle(.addMachine(machine: machine, owner: owner, epoch: record.epoch), isTaken: isTaken) {
+        try await settle(checks.isEmpty ? addition : .transaction(commands: [addition] + checks, preconditions: []), isTaken: isTaken) {
             $0.machines[machine.name]?.machine.definition.id == machine.definition.id
         }
     }

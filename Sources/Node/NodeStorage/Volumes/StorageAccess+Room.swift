@@ -35,7 +35,9 @@ extension StorageAccess {
                     try await volume.allot(requests, to: definition.id, owner: request.owner) {
                         try await registry.use(of: volume.disk.id, besides: definition.id)
                     } commit: { allotment in
-                        try await registry.add(Self.machine(definition, allotment), allotment.record)
+                        try await registry.add(
+                            Self.machine(definition, allotment), allotment.record,
+                            requiresUniqueIPAddresses: request.requiresUniqueIPAddresses == true)
                     }
                 }
                 return Self.machine(definition, allotment)

@@ -197,10 +197,12 @@ struct ReplicaDisks: SitePart {
         if entry.withoutLooseRoom != entry.machine { try await change(.tidy(machine: entry.name)) }
     }
 
-    /// Writes the VM to the cluster configuration.
-    func commit(_ machine: VirtualMachine) async throws {
+    /// Writes the VM to the cluster configuration, in one transaction with `checks`.
+    func commit(_ machine: VirtualMachine, checks: [ClusterCommand] = []) async throws {
         try await toItsEnd { () async throws in
-            try await registry.settle(.changeMachine(machine: machine), requestedBy: nil) { $0.machines[machine.name]?.machine == machine }
+            try await registry.settle([.changeMachine(machine: machine)] + checks, if: [], requestedBy: nil) {
+                $0.machines[machine.name]?.machine == machine
+            }
             try await vm.refreshStored()
         }
     }

@@ -18,6 +18,8 @@ struct ReplicaReconfiguration: SitePart {
     private var obsolete: Set<String> = []
     /// The removed disks to copy into the journal, because a node with an older release would free them while points need them.
     private var copied: Set<String> = []
+    /// Whether the definition comes from the primary and has other adapters, whose addresses must be unique at this site.
+    private var checksAddresses = false
 
     var runtime: SiteRuntime { disks.runtime }
 
@@ -25,6 +27,7 @@ struct ReplicaReconfiguration: SitePart {
     init(_ disks: ReplicaDisks, following definition: VMDefinition) async throws {
         (self.disks, wanted) = (disks, definition)
         entry = try await disks.entry()
+        checksAddresses = definition.interfaces != entry.machine.definition.interfaces
         guard entry.machine.detached != nil || definition != entry.machine.definition, let journal = try await replicas.journal(of: entry)
         else { return }
         let kept = entry.machine.redefined(as: definition).replicatedDisks.keys
@@ -75,7 +78,7 @@ struct ReplicaReconfiguration: SitePart {
         machine.definition.name = name
         // A snapshot revert or a restore that the former primary left incomplete would replace replicated data at the next start.
         (machine.reverting, machine.origin) = (nil, nil)
-        try await disks.commit(machine)
+        try await disks.commit(machine, checks: checksAddresses ? disks.currentState().addressChecks(of: name) : [])
         if wanted.name != name { try await Reconfiguration.rename(disks.vm, to: wanted.name) }
         try await disks.freeUnusedExtents()
     }

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import DiskImages
 import Executors
 import Foundation
@@ -119,8 +120,9 @@ package actor MachineMaker: MachinePart {
             }
         }
         let thinRoom = try await self.thinRoom(for: definition, sources)
-        var machine = try await allocator.allocate(
-            AllocationRequest(definition: definition, volume: request.volume, owner: node, thinRoom: thinRoom))
+        var allocation = AllocationRequest(definition: definition, volume: request.volume, owner: node, thinRoom: thinRoom)
+        allocation.requiresUniqueIPAddresses = request.requiresUniqueIPAddresses
+        var machine = try await allocator.allocate(allocation)
         // The configuration has it in the step in which the machine becomes complete.
         machine.origin = parts?.origin
         return try await self.complete(machine, progress, awaitsPlacement: request.startsOnBestNode, importID: importID) {

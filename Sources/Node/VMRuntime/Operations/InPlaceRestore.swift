@@ -128,13 +128,14 @@ struct InPlaceRestore: Sendable {
         let commands: [ClusterCommand] = [
             .stopMachine(machine: name), .changeBackups(change: .restoreInPlace(definition: restored, staging: staging.id, note: note)),
         ]
+        let checks = await vm.registry.state?.addressChecks(of: name) ?? []
         try await Deletion.enforceLimit(vm)
         await LiveRestore.endShowing(vm)
         vm.copies.restoring = Restoring()
         vm.copies.revision += 1
         // A live restore is complete only when the VM has started.
         try await Job.completing(starts ? nil : Endpoints.restoreInPlace.description, subject: name) {
-            try await vm.registry.settle(commands, if: [], requestedBy: vm.requester) { state in
+            try await vm.registry.settle(commands + checks, if: [], requestedBy: vm.requester) { state in
                 state.deletedMachines?.contains { $0.machine.definition.id == staging.id } == true
             }
         }

@@ -90,11 +90,13 @@ package enum Reconfiguration {
         var isCommitted = false
         do {
             // Unplug first: the destination of a migration creates the devices that the configuration lists.
-            if let local = vm.local { try await unplug(vm, missingIn: new, of: machine.definition, from: local) }
+            if let local = vm.local { try await DeviceRemoval.request(vm, missingIn: new, of: machine, from: local) }
             try await adaptVariables(vm, to: new, of: machine)
+            let commands = transaction.commands(for: machine)
+            let checks = commands.isEmpty ? [] : await vm.registry.state?.addressChecks(of: transaction.name) ?? []
             try await Job.completing(Endpoints.changeMachine.description, subject: transaction.name) {
                 try await vm.registry.settle(
-                    transaction.commands(for: machine), if: transaction.preconditions, requestedBy: vm.requester,
+                    commands + checks, if: transaction.preconditions, requestedBy: vm.requester,
                     isDone: transaction.isApplied)
             }
             isCommitted = true

@@ -157,6 +157,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case changeSites(change: SiteChange)
     /// Applies all commands or none, and only if the preconditions hold. From level 16 on.
     case transaction(commands: [ClusterCommand], preconditions: [Precondition])
+    /// Rejects its transaction if another VM has a MAC address of this VM, or one of its deployed IP addresses. From level 22 on.
+    case checkAddresses(machine: VMName, includesIPAddresses: Bool)
     /// Records that the other command of its transaction completes a task.
     case recordTask(receipt: TaskReceipt)
     /// Every member understands commands up to this level.
@@ -211,6 +213,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .changeBackups(let change): change.level
         case .nodeLate, .setIsolated, .requestFence: ClusterState.isolationLevel
         case .setResilience(let settings, _): settings.level
+        case .checkAddresses: ClusterState.outcomeLevel
         case .recordTask: ClusterState.protectionLevel
         case .transaction(let commands, _): commands.reduce(ClusterState.concurrencyLevel) { max($0, $1.level) }
         default: 1

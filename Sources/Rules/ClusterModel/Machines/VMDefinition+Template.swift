@@ -24,3 +24,19 @@ extension VMDefinition {
         "\(name) is a template, so \(consequence). To convert it to a VM, run `apus vm set \(name) template=no`."
     }
 }
+
+extension VMDefinition {
+    /// The static addresses in a network configuration that a deployment has generated.
+    ///
+    /// Only deployments reject a used address, so only they can conflict. The rules read that one form of the `addresses` line, because
+    /// the result must not depend on a node's YAML library.
+    public var deployedAddresses: [IPNetwork] {
+        let prefix = "    addresses: [\"".utf8
+        guard let line = cloudInit?.network?.utf8.split(separator: UInt8(ascii: "\n")).first(where: { $0.starts(with: prefix) }) else {
+            return []
+        }
+        // DNS servers have no prefix length.
+        return line.split(separator: UInt8(ascii: "\"")).filter { $0.contains(UInt8(ascii: "/")) }
+            .compactMap { IPNetwork(String(decoding: $0, as: UTF8.self)) }
+    }
+}

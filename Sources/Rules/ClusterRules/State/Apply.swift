@@ -119,6 +119,7 @@ public func apply(
     case .changeSites(let change): try state.changeSites(change, at: place)
     case .changeBackups(let change): try state.changeBackups(change, at: place)
     case .transaction(let commands, let preconditions): try state.applyTransaction(commands, if: preconditions, at: place)
+    case .checkAddresses(let name, let includesIPAddresses): try state.checkAddresses(of: name, includingIPAddresses: includesIPAddresses)
     case .recordTask(let receipt): state.recordTask(receipt)
     case .raiseLevel(let level): try state.raiseLevel(to: level, at: place)
     case .noteEvent(let note):

@@ -66,6 +66,9 @@ extension ClusterState {
         case .createTest(let original, let rehearsal):
             if let rehearsal, !isRehearsalRunning(rehearsal) { throw .invalidSetting("The rehearsal for \(vm.name) has ended.") }
             guard let source = machine(withID: original) else { throw .invalidSetting("The replica for \(vm.name) was deleted.") }
+            if hasLevel(Self.outcomeLevel), TestCopy.copy(of: source, in: self) != nil {
+                throw .invalidSetting("\(source.name) already has a test copy. Remove it with: apus replica test \(source.name) --stop")
+            }
             // A VM keeps recovery points in any role, and after the end of its replication.
             let hasPoints = hasLevel(Self.recoveryLevel) && source.machine.hasJournal == true || source.canSwitchPoint
             if !hasPoints { _ = try source.replication(in: .replica) }
