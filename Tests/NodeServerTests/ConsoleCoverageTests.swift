@@ -48,7 +48,7 @@ struct ConsoleCoverageTests {
         "cluster protection": "Failure not tolerated",
         "vm restart": "Restart…", "vm reset": "Reset…", "vm pause": "Pause", "vm resume": "Resume", "vm save": "Save state…",
         "vm convert-disks": "Convert disks…", "vm delete-disk": "Delete disk…", "vm move": "Move to node…",
-        "vm virtio": "Switch to virtio…",
+        "vm virtio": "Switch to virtio…", "vm cancel-removal": "Cancel removal",
         "site token": "Create pairing token…", "site add": "Pair with a site…", "site list": "Paired sites", "site set": "Edit site…",
         "site remove": "Revoke pairing…", "replica add": "Replicate VMs…", "replica remove": "Stop replication…",
         "replica list": "Replicated VMs", "replica points": "Recovery points of", "replica sync": "Replicate now",

@@ -20,7 +20,7 @@ extension Samples {
             ReadinessStatus(.notReady, "Port 389 of web is closed."), MachinePolicy.Readiness.port(389, address: IPNetwork("192.0.2.5/24")),
             BestNode(node: n2, reason: "n2 is a preferred owner of the VM."), WhatIfRequest(nodes: [n1]),
             MoveMachineRequest(node: n2), MoveMachineRequest(node: nil),
-            CreateMachineRequest(definition: definition, startsOnBestNode: true),
+            CreateMachineRequest(definition: definition, startsOnBestNode: true), waitingForGuest,
             FailureForecast(failedNodes: [n1], hasQuorum: true, summary: "The cluster keeps quorum.", machines: [restart]),
             BalancingSettings(), BalancingChange(to: BalancingSettings()), BalancingChange(),
         ]

@@ -911,6 +911,7 @@ interface VMStatus {
   epoch: number  // Counter of ownership changes.
   generationID?: string  // VM generation ID. It changes when the VM is rolled back or copied. Absent if the guest has no such device.
   guest?: GuestInfo  // What the running guest reports. The guest controls these values, so treat them as untrusted.
+  guestRequests?: { isThawPending?: boolean, shutdown?: 'stop' | 'restart' | 'drain', shutdownExpiresAt?: string }  // Shutdown and thaw requests that the guest has not completed.
   isPausedByUser?: boolean  // True if a user has paused the VM. Otherwise absent.
   machine: VirtualMachine
   namedAt?: string
@@ -965,6 +966,7 @@ interface VirtualMachine {
   origin?: { id: string, repository: string }  // Backup that supplies the data that has not been restored to the disks yet.
   ownershipSlot: { disk: string, index: number }
   partialSnapshot?: string  // Snapshot that is being created or deleted and cannot be used.
+  pendingRemovals?: { kind: 'disk' | 'adapter', name: string }[]  // Devices that the guest was asked to release. They stay in the definition until the guest releases them.
   reverting?: string  // Snapshot that the disks are being reverted to.
 }
 

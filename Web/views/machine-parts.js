@@ -2,7 +2,9 @@ import { deleteDisk } from '../actions/copies.js'
 import { h } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
 import { pageOf } from '../state/address.js'
+import { route } from '../state/calls.js'
 import { limitsLabel } from '../state/limits.js'
+import { order } from '../state/orders.js'
 import { current } from '../state/store.js'
 import { busSuffix } from '../words/device-models.js'
 import { differences, driveName } from '../words/machine-fields.js'
@@ -46,3 +48,19 @@ export const NextStart = ({ now, later }) => h('section',
   h('dl.facts', differences(now, later).flatMap(({ what, is, becomes }) => [
     h('dt', { key: what }, what), h('dd', { key: `${what}, then` }, becomes, h('span.quiet', `, currently ${is}`)),
   ])))
+
+/**
+ * The requests that the guest has not completed.
+ * @param {{ machine: VMStatus, mayCancel: boolean }} props
+ */
+export function PendingRequests({ machine: { machine: { definition: { name }, pendingRemovals = [] }, guestRequests }, mayCancel }) {
+  const lines = pendingRemovals.map(device =>
+    `Removal of ${device.kind} ${device.name}. It completes when the guest releases the device or reboots, or when the VM stops.`)
+  if (guestRequests?.shutdown) lines.push(guestRequests.shutdown === 'restart' ? 'Restart.' : 'Shutdown.')
+  if (guestRequests?.isThawPending) lines.push('Thaw of the file systems. The guest may be unable to write.')
+  const cancel = () => order(`Canceling the device removals of ${name}`, 'DELETE', route('machines', name, 'pending-removals'))
+  return lines.length === 0 ? null : h('section',
+    h('h2.subhead', 'Waiting for the guest'),
+    lines.map(line => h('p', { key: line }, line)),
+    mayCancel && pendingRemovals.length > 0 && h('button.button.is-slim', { onClick: cancel }, 'Cancel removal'))
+}

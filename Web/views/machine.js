@@ -24,7 +24,7 @@ import { roleText } from '../words/replication.js'
 import { Guest } from './guest.js'
 import { History } from './load-history.js'
 import { RecentBackups } from './machine-backups.js'
-import { Disks, Drives, NextStart } from './machine-parts.js'
+import { Disks, Drives, NextStart, PendingRequests } from './machine-parts.js'
 import { Missing } from './missing.js'
 import { MoveHistory } from './move-history.js'
 import { ProtectionTable } from './protection.js'
@@ -58,6 +58,7 @@ export function Machine({ name }) {
         h('h2.subhead', 'Usage'),
         load ? h(Loads, { load }) : h('p.quiet', isOn(machine) ? 'No data yet.' : inactiveReason(machine)))),
     h('section', h(History, { subject: definition.id, tops: { memory: definition.memoryMiB * 2 ** 20 } })),
+    h(PendingRequests, { machine, mayCancel: !machineRefusal(session, 'operator') }),
     machine.planned && h(NextStart, { now: definition, later: machine.planned }),
     h('div.columns',
       isOn(machine) && h(Guest, { guest: machine.guest }),

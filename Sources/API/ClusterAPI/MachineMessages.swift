@@ -98,6 +98,8 @@ public struct IncomingOffer: Hashable, Sendable, Codable {
     public var generationID: UUID?
     /// What the guest last reported on the source; nil from older versions.
     public var guest: GuestInfo?
+    /// The requests that the guest has not completed on the source; nil for none, and from older versions.
+    public var guestRequests: GuestRequests?
     /// Whether the source can send by a relay; nil from a version before there were any.
     public var hasRelay: Bool?
     /// The disks whose dirty bitmaps the source can send after the switchover; nil from older versions.
@@ -109,8 +111,9 @@ public struct IncomingOffer: Hashable, Sendable, Codable {
     public init(
         migration: UUID, machine: VirtualMachine, source: NodeName, epoch: UInt64, acceleration: Acceleration, qemuVersion: String,
         postCopy: Bool, layout: Int? = nil, hasRelay: Bool? = nil, guest: GuestInfo? = nil, trackedDisks: [String]? = nil,
-        multifdChannels: Int? = nil, concurrency: Int? = nil, generationID: UUID? = nil
+        multifdChannels: Int? = nil, concurrency: Int? = nil, generationID: UUID? = nil, guestRequests: GuestRequests? = nil
     ) {
+        self.guestRequests = guestRequests
         self.generationID = generationID
         self.concurrency = concurrency
         self.guest = guest

@@ -309,7 +309,7 @@ package actor SourceRunner {
                     migration: id, machine: machine, source: tools.node, epoch: rules.epoch, acceleration: tools.acceleration,
                     qemuVersion: tools.qemuVersion, postCopy: order.postCopy, layout: local.process.layout.rawValue, hasRelay: true,
                     guest: await local.guestInfo, trackedDisks: trackedDisks, multifdChannels: channels,
-                    concurrency: tools.departures?.capacity, generationID: local.process.generationID))
+                    concurrency: tools.departures?.capacity, generationID: local.process.generationID, guestRequests: tools.guestRequests))
             try await isReached
             transfer.trackedDisks = ready.trackedDisks ?? []
             // The setup resets the capabilities, so it must finish before multifd is enabled.
@@ -561,6 +561,8 @@ package struct SourceTools: Sendable {
     package var growDisks: @Sendable () async throws -> Void = {}
     /// The queue of the node, which knows the link speed; nil in a validation test.
     package var departures: Departures?
+    /// The requests that the guest has not completed, which the destination takes over.
+    package var guestRequests: GuestRequests?
     var ownership: any OwnershipLog
     /// Whether machines may run on this node at all now.
     var mayRun: @Sendable () async -> Bool

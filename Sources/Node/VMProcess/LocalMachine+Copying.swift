@@ -234,7 +234,10 @@ extension LocalMachine {
             }
             try await monitor.execute(.blockdevAdd(copy.topOptions(on: copy.base)))
             try await monitor.execute(.blockdevAdd(copy.limiterOptions))
-            try await monitor.execute(.setDrive(ofDevice: Self.path(of: copy.disk), to: copy.limiter))
+            do throws(QMPError) { try await monitor.execute(.setDrive(ofDevice: Self.path(of: copy.disk), to: copy.limiter)) } catch {
+                // The guest can release a disk at any time. Its block node remains readable until reconciliation removes it.
+                guard error.isRefusal, try await removableDevice(for: copy.disk) == nil else { throw error }
+            }
             try await monitor.execute(.blockdevAdd(copy.filterOptions))
         }
         return copies

@@ -34,8 +34,14 @@ extension LocalMachine {
         }
         let wanted = Set((disks + interfaces).map(\.id))
         try await unplug(Set(there.map(MachineDevice.owner)).filter { MachineDevice.isPluggable($0) && !wanted.contains($0) })
-        for device in disks + interfaces where !there.contains(device.id) { try await plug(device, among: there) }
-        try await applyDiskLimits(of: definition)
+        var absent: Set<String> = []
+        for device in disks + interfaces where !there.contains(device.id) {
+            // Reconciliation completes a pending removal, and attaches an ejected disk when its copy has ended.
+            let isPending = machine.pendingRemovals?.contains { $0 == definition.deviceIDs[device.id] } == true
+            let isDeferred = isPending ? true : try await isBeingCopied(device.id)
+            if isDeferred { absent.insert(device.id) } else { try await plug(device, among: there) }
+        }
+        try await applyDiskLimits(of: definition, except: absent)
         let nodes = try await monitor.execute(.queryNamedBlockNodes)
         for (device, disk) in zip(disks, definition.disks) {
             let isThin = disk.isThin == true
@@ -54,9 +60,20 @@ extension LocalMachine {
         try await resizeThinDisks()
     }
 
-    /// Sets or removes the limits of every disk.
-    func applyDiskLimits(of definition: VMDefinition) async throws {
-        for (disk, port) in zip(definition.disks, definition.diskPorts) {
+    private func isBeingCopied(_ id: String) async throws -> Bool {
+        let tops = [DiskCopy(disk: id).top, DiskCopy(disk: id, isPass: true).top]
+        return try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName).contains(where: tops.contains)
+    }
+
+    /// Returns the disks and adapters of a definition that QEMU lacks.
+    package func missingDevices(of definition: VMDefinition) async throws -> [VMDevice] {
+        let present = Set(try await monitor.execute(.qomList(Self.devices)).map(\.name))
+        return definition.deviceIDs.sorted { $0.key < $1.key }.filter { !present.contains($0.key) }.map(\.value)
+    }
+
+    /// Sets or removes the limits of every disk, except those with the given QEMU IDs.
+    func applyDiskLimits(of definition: VMDefinition, except absent: Set<String> = []) async throws {
+        for (disk, port) in zip(definition.disks, definition.diskPorts) where !absent.contains(MachineDevice.diskID(port)) {
             let device = "\(Self.devices)/\(MachineDevice.diskID(port))" + (disk.effectiveBus == .virtio ? "/virtio-backend" : "")
             try await monitor.execute(.throttle(device: device, iops: disk.iopsLimit, bytesPerSecond: disk.bytesPerSecondLimit))
         }
@@ -84,13 +101,17 @@ extension LocalMachine {
     /// The device to remove for a disk or adapter; nil if it is gone.
     ///
     /// A SCSI disk is removed with its controller, because QEMU would remove the disk alone without asking the guest.
-    private func removableDevice(for id: String) async throws -> String? {
+    func removableDevice(for id: String) async throws -> String? {
         let present = Set(try await monitor.execute(.qomList(Self.devices)).map(\.name))
         return [MachineDevice.controllerID(of: id), id].first { present.contains($0) }
     }
 
-    /// Throws if saving the device state would crash QEMU. Call it after the guest has stopped.
+    /// Throws if saving the device state would crash QEMU, or if the state lacks a device. Call it after the guest has stopped.
     package func requireSavableDevices() async throws {
+        // QEMU reports a removal with a delay, so a pending one is always checked.
+        if mayNeed(.deviceCheck) || machine.pendingRemovals != nil, let device = try await missingDevices(of: machine.definition).first {
+            throw UnsavableDevices(description: "The guest of \(machine.name) has just released \(device). Try again.")
+        }
         guard let reason = machine.definition.failedRequestObstacle else { return }
         if try await monitor.mayHaveFailedDiskRequest() { throw UnsavableDevices(description: reason) }
     }
@@ -109,7 +130,9 @@ extension LocalMachine {
     /// Asked again while that is under way, QEMU refuses.
     private func ask(toLetGoOf id: String, isFirst: Bool) async throws(QMPError) {
         do throws(QMPError) { try await monitor.execute(.deviceDel(id: id)) } catch {
-            guard !isFirst, error.isRefusal else { throw error }
+            guard case .refused(let kind, let text, _) = error else { throw error }
+            // The request of an earlier command can be pending, and the guest can complete it at any time.
+            guard !isFirst || kind == "DeviceNotFound" || text.contains("already in the process of unplug") else { throw error }
         }
     }
 
@@ -163,6 +186,13 @@ extension LocalMachine {
 
     package static func members(_ json: String) throws -> [String: QMPValue] {
         try JSONDecoder().decode([String: QMPValue].self, from: Data(json.utf8))
+    }
+}
+
+extension VMDefinition {
+    /// The disks and adapters by their ID in QEMU.
+    package var deviceIDs: [String: VMDevice] {
+        Dictionary(zip(diskPorts.map(MachineDevice.diskID) + interfacePorts.map(MachineDevice.interfaceID), devices)) { first, _ in first }
     }
 }
 

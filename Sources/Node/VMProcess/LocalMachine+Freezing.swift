@@ -33,6 +33,12 @@ extension LocalMachine {
         return refusal ?? problem
     }
 
+    /// Whether the guest agent still has to confirm a thaw.
+    package var isThawPending: Bool { nextThaw != nil }
+
+    /// Takes over a pending thaw from an earlier node service or QEMU process.
+    package func scheduleThaw() { nextThaw = .now }
+
     /// Repeats a thaw that the guest agent has not confirmed.
     package func retryThaw() async throws {
         guard let due = nextThaw, due <= .now else { return }

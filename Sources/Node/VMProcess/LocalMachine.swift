@@ -60,6 +60,8 @@ package actor LocalMachine {
         case endOfPass
         /// Its multiqueue taps may still steer all frames to one queue after a migration.
         case steeringByFlow
+        /// QEMU may have removed a device that the definition lists.
+        case deviceCheck
     }
 
     private init(
@@ -145,6 +147,7 @@ package actor LocalMachine {
         guest.follow(event)
         switch event {
         case .writeThreshold, .blockIOError: needs.insert(.room)
+        case .deviceDeleted, .eventsLost: needs.insert(.deviceCheck)
         default: break
         }
     }

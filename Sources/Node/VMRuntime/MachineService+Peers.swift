@@ -94,7 +94,8 @@ extension MachineService: PeerOperations {
         let (reasons, record) = try await objections(to: offer)
         guard reasons.isEmpty, let layout = offer.hardware else { throw error(.refused, reasons.joined(separator: "\n")) }
         let stored = StoredMachine(
-            machine: offer.machine, shouldRun: true, incoming: .init(migration: offer.migration, source: offer.source, epoch: offer.epoch))
+            machine: offer.machine, shouldRun: true, incoming: .init(migration: offer.migration, source: offer.source, epoch: offer.epoch),
+            guestRequests: offer.guestRequests)
         return try await VMController(stored, record: record, tools: tools).receive(offer, layout)
     }
 

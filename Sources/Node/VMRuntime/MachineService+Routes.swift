@@ -51,6 +51,10 @@ extension MachineService {
             try await DiskMove.moveDisks(vm, call.body)
             return try await service.machine(call.name())
         },
+        .onOwner(Endpoints.cancelRemovals, needsQuorumTo: "change a VM") { service, vm, call in
+            try await DeviceRemoval.cancel(vm)
+            return try await service.machine(call.name())
+        },
         .onOwner(Endpoints.deleteDisk, needsQuorumTo: "delete a disk") { _, vm, call in
             try await DiskDeletion.delete(vm, disk: call.text("disk"))
         },

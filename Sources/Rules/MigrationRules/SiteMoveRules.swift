@@ -25,6 +25,9 @@ public enum SiteMoveRules {
         }
         if hasSnapshots { reasons.append("\(vm) has snapshots, which cannot move to another site. Delete them first.") }
         if entry.planned != nil { reasons.append("\(vm) has pending changes, which would be lost. Restart it first to apply them.") }
+        for device in entry.machine.pendingRemovals ?? [] {
+            reasons.append("The removal of \(device) from \(vm) is pending. Restart the VM, or run: apus vm cancel-removal \(vm)")
+        }
         if entry.machine.detached != nil, entry.uncommittedFailover != nil {
             reasons.append("\(vm) has detached disks that its recovery points may need. First run: apus replica commit \(vm)")
         } else {

@@ -64,6 +64,10 @@ actor MemoryNode: MemoryRuntime {
 
     func order(_ command: ClusterCommand) async -> OrderOutcome { epoch == nil ? .notTaken("No quorum.") : await log.submit(command) }
 
+    func settle(_ command: ClusterCommand, requestedBy: String?, isDone: @Sendable (ClusterState) -> Bool) async throws {
+        guard case .applied = await order(command) else { throw APIError(.refused, "The log did not apply \(command).") }
+    }
+
     func want(_ desired: DesiredState, of machine: VMName, requestedBy: String?) async throws {
         guard await log.state.machines[machine]?.desired != desired else { return }
         try await log.commit(desired == .running ? .startMachine(machine: machine) : .stopMachine(machine: machine))

@@ -14,6 +14,8 @@ final class MemoryQEMU: Sendable {
         var runState = "prelaunch"
         var resumeCount = 0
         var failingCommand: String?
+        var ignoresPowerButton = false
+        var devices = ["disk0"]
     }
 
     let process: MachineProcess
@@ -31,6 +33,16 @@ final class MemoryQEMU: Sendable {
     var failingCommand: String? {
         get { state.withLock { $0.failingCommand } }
         set { state.withLock { $0.failingCommand = newValue } }
+    }
+    /// Whether the guest keeps running after a shutdown request.
+    var ignoresPowerButton: Bool {
+        get { state.withLock { $0.ignoresPowerButton } }
+        set { state.withLock { $0.ignoresPowerButton = newValue } }
+    }
+    /// The IDs of the devices.
+    var devices: [String] {
+        get { state.withLock { $0.devices } }
+        set { state.withLock { $0.devices = newValue } }
     }
     /// How often the guest was told to run.
     var resumeCount: Int { state.withLock { $0.resumeCount } }
@@ -99,7 +111,10 @@ final class MemoryQEMU: Sendable {
         case "query-migrate" where runState == "finish-migrate": return #""return": {"status": "cancelling"}"#
         case "migrate-continue": runState = "paused"
         case "stop": runState = "paused"
-        case "system_powerdown": runState = "shutdown"
+        case "system_powerdown": if !ignoresPowerButton { runState = "shutdown" }
+        case "qom-list":
+            let children = devices.map { #"{"name": "\#($0)", "type": "child<device>"}"# }
+            return #""return": [\#(children.joined(separator: ", "))]"#
         case "query-status": return #""return": {"status": "\#(runState)", "running": \#(runState == "running")}"#
         case "query-chardev", "query-jobs", "query-named-block-nodes", "query-block": return #""return": []"#
         case "qmp_capabilities", "query-migrate", "migrate_cancel", "quit": break

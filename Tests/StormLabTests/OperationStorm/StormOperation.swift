@@ -106,6 +106,7 @@ struct StormOperation {
             try await call.apus("vm delete-disk \(call.vm) extra --yes") { $0.machine.extents["extra"] == nil }
             try await call.reuseSpace()
         },
+        Self("cancel-removal") { call in try await call.apus("vm cancel-removal \(call.vm)") },
         Self("set-limit") { call in
             let limit = call.pick(Array(1_000..<2_000))
             try await call.apus("vm set \(call.vm) iops.root=\(limit)") {

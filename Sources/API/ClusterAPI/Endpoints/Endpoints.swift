@@ -37,6 +37,10 @@ public enum Endpoints {
     public static let moveDisks = Endpoint<MoveDisksRequest, VMStatus>(
         .post, "/v1/machines/{name}/move-disks", "Move the disks of a running or stopped VM to another volume", for: .operators,
         deadline: .seconds(36_000), isCancelable: true, task: { "Moving disks of \($1) to \($0.volume)" })
+    /// `apus vm cancel-removal`.
+    public static let cancelRemovals = Endpoint<NoContent, VMStatus>(
+        .delete, "/v1/machines/{name}/pending-removals", "Keep the disks and network adapters whose removal is pending", for: .operators,
+        allowsTagLimitedUsers: true, deadline: .seconds(60), task: { "Canceling the device removals of \($1)" })
     /// `apus vm delete-disk`.
     public static let deleteDisk = Endpoint<NoContent, NoContent>(
         .delete, "/v1/machines/{name}/disks/{disk}", "Permanently delete a detached disk of a VM and free its space", for: .operators,

@@ -131,6 +131,7 @@ extension VirtualMachine: Described {
             "hasJournal": "Whether the VM has a journal with recovery points of replication.",
             "origin": "Backup that supplies the data that has not been restored to the disks yet.",
             "moves": "Disks that are being moved to another volume, by disk name.",
+            "pendingRemovals": "Devices that the guest was asked to release. They stay in the definition until the guest releases them.",
         ]
     }
 }
@@ -144,6 +145,20 @@ extension DiskMove: Described {
     }
 }
 
+extension VMDevice: Described {}
+extension VMDevice.Kind: Described { public static var schemaName: String? { "DeviceKind" } }
+
+extension GuestRequests: Described {
+    public static var notes: [String: Note] {
+        [
+            "shutdown": "Why the guest was asked to shut down. Absent if no such request is pending.",
+            "shutdownExpiresAt": "Time after which a shutdown of the guest no longer counts as the response to the request.",
+            "isThawPending": "True until the guest agent confirms that it has thawed the file systems.",
+        ]
+    }
+}
+extension GuestRequests.ShutdownReason: Described { public static var schemaName: String? { "ShutdownReason" } }
+
 extension VMRunState: Described {}
 
 extension VMStatus: Described {
@@ -153,6 +168,7 @@ extension VMStatus: Described {
             "epoch": "Counter of ownership changes.",
             "processID": .init(.integer(minimum: 1)),
             "guest": "What the running guest reports. The guest controls these values, so treat them as untrusted.",
+            "guestRequests": "Shutdown and thaw requests that the guest has not completed.",
             "note": "Reason for the current state.",
             "savedAt": "Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.",
             "isPausedByUser": "True if a user has paused the VM. Otherwise absent.",

@@ -50,6 +50,8 @@ package struct StoredMachine: Codable, Hashable, Sendable {
     package var siteMove: StoredSiteMove?
     /// Set while an import fills the disks of the incomplete VM.
     var importing: ImportReservation?
+    /// The shutdown and thaw requests that the guest has not completed.
+    var guestRequests: GuestRequests?
 
     struct IncomingMigration: Codable, Hashable, Sendable {
         var migration: UUID

@@ -71,6 +71,7 @@ extension VMController {
                 try await DiskMove.endMoves(self)
             } catch { throw translate(error, while: "Cleaning up a disk move of \(name)") }
         }
+        if operation.access >= .disks, operation != .rescue, let local { await DeviceRemoval.reconcile(self, with: local) }
         guard operation.admission(during: .interruptedRevert) == .finishFirst, conditions(await logEntry).contains(.interruptedRevert)
         else { return }
         do {

@@ -31,11 +31,10 @@ extension VMController {
 
     private func shutDownForRestart(_ local: LocalMachine) async throws(APIError) {
         do throws(APIError) {
-            guard try await shutDown(local) else { throw error(.refused, "\(name) was powered off during the restart.") }
+            guard try await shutDown(local, for: .restart) else { throw error(.refused, "\(name) was powered off during the restart.") }
         } catch {
             guard error.code == .timeout else { throw error }
-            // The guest may be installing updates.
-            since.restartDeadline = clock.now + .seconds(30 * 60)
+            setPendingShutdown(.restart)
             throw self.error(
                 .timeout,
                 "\(name) did not shut down within 60 s. It still restarts if the guest shuts down within 30 minutes. "

@@ -16,12 +16,12 @@ import VMProcess
 extension VMController {
     /// Boots the machine, whose record names this node.
     func launch(_ machine: VirtualMachine) async throws {
-        since.restartDeadline = nil
         if let entry = await logEntry {
             try await cancelSiteMove(of: entry)
             if let image = entry.savedState { return try await launch(from: image) }
             if entry.isPaused == true { try await commit(.boot, basedOn: entry) }
         }
+        changeGuestRequests { $0 = GuestRequests() }
         var machine = try await Reconfiguration.applyPending(self, to: machine)
         if machine.reverting != nil { machine = try await Snapshots.finishReverting(self) }
         if machine.definition.hotAdded != nil {
@@ -80,6 +80,7 @@ extension VMController {
             // As after a migration, the guest's clock is set when it resumes.
             if loadsMemory { await local.set(.starting) }
             local.noteFollowed(machine)
+            if stored.guestRequests?.isThawPending == true { await local.scheduleThaw() }
             for kind in BaselineKind.allCases { try await kind.resume(self, in: local, isIncoming: incoming) }
             // Now, because memory stays charged to the cgroup in which it was first touched.
             await tools.launcher.applyScope(to: process, of: machine)
@@ -110,6 +111,7 @@ extension VMController {
         do {
             let found = try await LocalMachine.attach(
                 to: process, machine: stored.machine, state: .unknown, storageProbe: storageProbe, logger: logger)
+            if stored.guestRequests?.isThawPending == true { await found.scheduleThaw() }
             // Somebody else was quicker.
             guard local == nil else { return await found.detach() }
             local = found

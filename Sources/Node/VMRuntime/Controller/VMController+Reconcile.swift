@@ -160,6 +160,7 @@ extension VMController {
             guard let now = try? await local.arrivingCondition(), now == .receiving else { return nil }
             qemu = now
         }
+        let isRestarting = await restartsAfterShutdown
         let state = await registry.state
         guard let log = logFacts(state) else { return nil }
         var life = MachineLife(
@@ -169,7 +170,7 @@ extension VMController {
         life.isLeaving = stored.outgoing != nil
         life.isFirstLook = !isSettled
         life.shouldRun = stored.shouldRun
-        life.isRestarting = since.restartDeadline.map { clock.now < $0 } ?? false
+        life.isRestarting = isRestarting
         life.crashPolicy = machine.definition.onCrash
         return life
     }
@@ -241,6 +242,7 @@ extension VMController {
         if await local.state != state, await local.state != .ioError { await local.set(state) }
         await watchPostCopy(local)
         await TPMTransfer.settleTPM(self, local)
+        if queue.lock.copy == nil, !isMigrating { await DeviceRemoval.reconcile(self, with: local) }
         await Reconfiguration.finishInterrupted(self, local)
         await tools.launcher.filterSenders(of: local.machine)
         await followNetworks(local)
@@ -251,7 +253,7 @@ extension VMController {
         }
         await tools.launcher.applyScope(to: local.process, of: local.machine)
         _ = await giveRoom(local)
-        do { if state == .running { try await local.retryThaw() } } catch { log("a guest may still be frozen", error, .error) }
+        await retryThaw(of: local, isRunning: state == .running)
         do { try await local.retryCleanup() } catch { log("failed to clean up a disk copy", error) }
         await LiveRestore.bringOverOrigin(self, local)
         await LiveRestore.endRestoring(self)

@@ -22,7 +22,7 @@ extension VMController {
     }
 
     /// Makes reconciliation start the VM again if its guest has shut down, or is still shutting down.
-    func restartAfterShutdown() { since.restartDeadline = clock.now + .seconds(30 * 60) }
+    func restartAfterShutdown() { setPendingShutdown(.restart) }
 
     /// Starts a QEMU that waits for the guest's memory. It does not write to the disks until the guest resumes.
     func launchIncoming(_ guest: RunningGuest, _ layout: HardwareLayout, generationID: UUID?) async throws -> LocalMachine {

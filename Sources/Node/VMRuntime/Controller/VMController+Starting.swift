@@ -115,10 +115,10 @@ extension VMController {
             guard process != nil || rest.state == .crashed || stored.shouldRun || isBeingStarted else {
                 throw error(.refused, "\(name) is already stopped.")
             }
-            since.restartDeadline = nil
+            setPendingShutdown(nil)
             // What was sent elsewhere may be another node's by now.
             if stored.outgoing != nil { _ = try await ownedRecord() }
-            if !force, let local, try await !shutDown(local) { return }
+            if !force, let local, try await !shutDown(local, for: .stop) { return }
             do {
                 try update { $0.shouldRun = false }
                 try await endQEMU()
@@ -126,6 +126,7 @@ extension VMController {
             rest.state = .stopped
             rest.note = nil
             await recordDesired(.stopped)
+            if gate.mayStart { await completeRemovals() }
         }
     }
 
@@ -160,8 +161,8 @@ extension VMController {
             if Task.isCancelled { throw translate(CancellationError(), while: "Stopping \(name)") }
             throw error(
                 .timeout,
-                "\(name) did not shut down within 60 s. The guest may be ignoring the ACPI power button. Power it off with: "
-                    + "apus vm stop \(name) --force")
+                "\(name) did not shut down within 60 s. The guest may be ignoring the ACPI power button. The request stays pending. "
+                    + "Power it off with: apus vm stop \(name) --force")
         // Until whoever ends it is done.
         case nil: return try await withOperationLock(for: .reconcile) { () async throws(APIError) in false }
         }
@@ -213,6 +214,7 @@ extension VMController {
             since.askedToShutDown.map({ clock.now - $0 > .seconds(30) }) ?? true
         else { return }
         since.askedToShutDown = clock.now
+        setPendingShutdown(.drain)
         do { try await local.askToShutDown() } catch { log("failed to send a shutdown request to a guest", error) }
     }
 
@@ -234,7 +236,9 @@ extension VMController {
     ///
     /// - Returns: false when it was for another reason.
     func beginRest() async throws -> Bool {
-        guard await logEntry?.savedState != nil || since.askedToShutDown != nil, await mustRest else { return false }
+        guard await logEntry?.savedState != nil || since.askedToShutDown != nil || pendingShutdown == .drain, await mustRest else {
+            return false
+        }
         try update { $0.awaitsNode = true }
         return true
     }

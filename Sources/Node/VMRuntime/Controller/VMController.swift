@@ -74,8 +74,6 @@ actor VMController: ManagedVM {
         /// Its guest was last asked to shut down because the node is drained.
         var askedToShutDown: Duration?
         var drainSave: DrainSave?
-        /// Until this time, a guest shutdown completes a requested restart.
-        var restartDeadline: Duration?
         /// An adapter of it cannot be put into its network.
         var unplugged: Duration?
         /// Its post-copy link is broken.
@@ -108,6 +106,7 @@ actor VMController: ManagedVM {
     var status: VMStatus {
         get async {
             let guest = await local?.guestInfo
+            let guestRequests = await pendingGuestRequests
             var (state, note) = (rest.state, rest.note)
             if let local {
                 state = await local.state
@@ -126,6 +125,7 @@ actor VMController: ManagedVM {
                 machine: stored.machine, state: state, owner: record?.owner, epoch: record?.epoch ?? 0,
                 processID: local?.process.processID ?? rest.silentProcess, note: note)
             status.guest = guest
+            status.guestRequests = guestRequests
             status.generationID = local?.process.generationID
             return status
         }
@@ -207,7 +207,12 @@ actor VMController: ManagedVM {
             arrival != nil || stored.outgoing != nil || stored.awaitsNode == true || awaitsDependencies || FileBackup.job(of: self) != nil
         let machine = inLog.machine
         let isComplete = machine.isIncomplete != true && machine.partialSnapshot == nil && inLog.withoutLooseRoom == machine
-        return isStopped && !isBusy && isComplete && stored.machine == machine
+        return isStopped && !isBusy && isComplete && stored.machine == machine && !Self.hasDueRemovals(inLog)
+    }
+
+    /// Whether the log must be updated if the VM has no QEMU.
+    private static func hasDueRemovals(_ inLog: ClusterMachine) -> Bool {
+        inLog.machine.pendingRemovals != nil && !DeviceReconciliation(of: inLog, missing: nil).commands.isEmpty
     }
 
     /// Whether it is off here, and is to run.
@@ -222,6 +227,9 @@ actor VMController: ManagedVM {
         if stored.siteMove != nil || inLog?.replication?.hasPendingMove == true { await tools.secondSite.recoverMove(of: self) }
         guard let inLog, inLog.owner == registry.nodeID else { return }
         if queue.lock.isFree { await Snapshots.finishInterrupted(self) }
+        if local == nil, !isMigrating, Self.hasDueRemovals(inLog), queue.lock.isFree {
+            await ifFree(for: .step) { await completeRemovals() }
+        }
         await tidyRoom(inLog)
         await saveForDrain()
     }

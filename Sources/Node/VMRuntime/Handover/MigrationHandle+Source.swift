@@ -34,6 +34,7 @@ extension MigrationHandle {
         if let source = order.source, source != node { throw error(.refused, "\(name) has already migrated from \(source) to \(node).") }
         let reasons = try await MigrationPreflight.refusals(self, of: order)
         guard reasons.isEmpty else { throw error(.refused, reasons.joined(separator: "\n")) }
+        let guestRequests = await pendingGuestRequests
         guard let local, let record, let peer = peers.client(of: order.destination) else {
             throw error(.refused, "\(name) is no longer running on \(node).")
         }
@@ -55,6 +56,7 @@ extension MigrationHandle {
         let preparing = MigrationTimeouts(memoryBytes: UInt64(local.machine.definition.memoryMiB) << 20).preparing
         sourceTools.peerWithLongTimeout = peers.client(of: order.destination, waiting: MigrationTimeouts.limit(for: preparing)) ?? peer
         sourceTools.departures = tools.departures
+        sourceTools.guestRequests = guestRequests
         sourceTools.growDisks = { [weak self] in
             if let self { try await MigrationDiskGrowth.grow(self, for: order, to: peer) }
         }

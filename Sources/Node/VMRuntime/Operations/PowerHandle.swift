@@ -61,6 +61,16 @@ extension VMHandle {
         if let machine = await logEntry?.machine, machine != stored.machine { try update { $0.machine = machine } }
     }
 
+    /// The requests that the running guest has not completed.
+    var pendingGuestRequests: GuestRequests? {
+        get async {
+            guard let local else { return nil }
+            var requests = stored.guestRequests ?? GuestRequests()
+            requests.isThawPending = await local.isThawPending ? true : nil
+            return requests.pending(at: clock.wallTime.date)
+        }
+    }
+
     /// The QEMU of a guest that is running or paused.
     func requireGuest() async throws -> LocalMachine {
         guard let local else { throw error(.refused, "\(name) is not running. Start it with: apus vm start \(name)") }

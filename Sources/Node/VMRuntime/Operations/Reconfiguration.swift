@@ -84,7 +84,8 @@ package enum Reconfiguration {
                 + "Add less, or first move the VM to another node: apus vm migrate \(vm.name)")
     }
 
-    /// Applies the change to the log and to QEMU, or to neither. Only vCPUs and memory that QEMU has received remain after a failure.
+    /// Applies the change to the log and to QEMU, or to neither. After a failure, only the vCPUs and memory that QEMU has received
+    /// remain, and the pending removal of a device that the guest holds.
     private static func commit(_ vm: isolated some VMHandle, _ transaction: VMTransaction, _ machine: VirtualMachine) async throws {
         let new = transaction.change.now
         var isCommitted = false
@@ -105,9 +106,11 @@ package enum Reconfiguration {
                 try await vm.followDefinition()
             }
         } catch {
+            vm.local?.invalidateDevices()
             do {
+                if !isCommitted { try await DeviceRemoval.rollBack(vm, to: machine, after: error) }
                 if isCommitted, let state = await vm.registry.state {
-                    if let local = vm.local { try await unplug(vm, missingIn: machine.definition, of: new, from: local) }
+                    if let local = vm.local { try await DeviceRemoval.unplug(vm, missingIn: machine.definition, of: new, from: local) }
                     var restored = machine
                     if let local = vm.local {
                         restored.definition = try await local.monitor.keepingAdditions(of: new, in: machine.definition)
@@ -118,7 +121,6 @@ package enum Reconfiguration {
                     }
                     try vm.update { $0.machine = restored }
                 }
-                vm.local?.invalidateDevices()
                 try await vm.followDefinition()
                 if new.hasSecureBoot != machine.definition.hasSecureBoot {
                     try await adaptVariables(vm, to: machine.definition, of: machine.redefined(as: new))
@@ -269,6 +271,7 @@ package enum Reconfiguration {
     ///
     /// - Returns: The VM as the cluster configuration has it.
     static func applyPending(_ vm: isolated some VMHandle, to machine: VirtualMachine) async throws -> VirtualMachine {
+        try await DeviceRemoval.completeWhileStopped(vm)
         guard let inLog = await vm.registry.state?.machines[machine.name], inLog.machine.definition.id == machine.definition.id else {
             return machine
         }
@@ -301,23 +304,6 @@ package enum Reconfiguration {
                 vm.name, "The devices of \(vm.name) do not match its definition: \(error) The change takes effect at the next start.",
                 .warning)
             local.noteFollowed(machine)
-        }
-    }
-
-    private static func unplug(
-        _ vm: isolated some VMHandle, missingIn new: VMDefinition, of old: VMDefinition, from local: LocalMachine
-    ) async throws {
-        // Compare names, because a new device can take the port of a removed one.
-        let disks = zip(old.disks, old.diskPorts).filter { disk, _ in !new.disks.contains { $0.name == disk.name } }
-        let adapters = zip(old.interfaces, old.interfacePorts).filter { adapter, _ in !new.interfaces.contains { $0.name == adapter.name } }
-        let removed = Set(disks.map { MachineDevice.diskID($1) } + adapters.map { MachineDevice.interfaceID($1) })
-        do { try await local.unplug(removed) } catch let held as DeviceHeld {
-            let disk = zip(old.diskPorts, old.disks).first { MachineDevice.diskID($0.0) == held.device }?.1
-            throw DeviceHeld(device: disk.map { "disk \($0.name)" } ?? held.device)
-        }
-        for (index, interface) in old.interfaces.enumerated() where !new.interfaces.contains(where: { $0.name == interface.name }) {
-            try await old.tap(index).delete()
-            local.noteRemoved(adapter: interface.name)
         }
     }
 }

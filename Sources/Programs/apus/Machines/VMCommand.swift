@@ -21,7 +21,7 @@ struct VMCommand: AsyncParsableCommand {
             RestartMachine.self, ResetMachine.self, PauseMachine.self, ResumeMachine.self, SaveMachine.self,
             SetMachine.self, EditMachine.self, SwitchToVirtio.self,
             RenameMachine.self, CloneMachine.self, DeployTemplate.self, BackUpMachine.self, MoveDisks.self, ConvertDisks.self,
-            DeleteDisk.self,
+            DeleteDisk.self, CancelRemoval.self,
             SnapshotCommand.self,
             MigrateMachine.self, MoveMachine.self,
             Delete.self,
@@ -80,7 +80,7 @@ struct VMCommand: AsyncParsableCommand {
                     Units.mebibytes(definition.memoryMiB), String(definition.vcpus),
                     Units.bytes(definition.disks.reduce(0) { $0.addingReportingOverflow($1.byteCount).partialValue }), tags(of: definition),
                     status.guest?.addresses(of: definition).first?.addressText,
-                    status.note ?? status.replication.map(ReplicaText.role))
+                    status.note ?? status.pendingRequestSummary ?? status.replication.map(ReplicaText.role))
             }
             return table.text(none: "There are no VMs. Create one with: apus vm create FILE")
         }
@@ -177,6 +177,7 @@ struct VMCommand: AsyncParsableCommand {
                 pairs.append(("  Limit", interface.limitText))
             }
             if let guest = status.guest { pairs += GuestText.rows(guest, now: Date()) }
+            for line in status.pendingRequestLines { pairs.append(("Waiting for the guest", line)) }
             for difference in status.planned?.differences(from: definition) ?? [] { pairs.append(("At the next start", difference)) }
             return Table.list(pairs)
         }

@@ -27,6 +27,8 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
     public var origin: BackupOrigin?
     /// True once the extents named ``journalName`` hold a formatted journal of recovery points; otherwise nil. From level 15 on.
     public var hasJournal: Bool?
+    /// The devices that the guest was asked to release. They stay in the definition until QEMU has removed them. From level 22 on.
+    public var pendingRemovals: [VMDevice]?
 
     public init(
         definition: VMDefinition, extents: [String: Extent], moreExtents: [String: [Extent]]? = nil, detached: [VMDisk]? = nil,
@@ -159,6 +161,8 @@ public struct VMStatus: Hashable, Sendable, Codable {
     public var isPausedByUser: Bool?
     /// What the guest reports; nil if the VM is not running.
     public var guest: GuestInfo?
+    /// The shutdown and thaw requests that the guest has not completed; nil for none.
+    public var guestRequests: GuestRequests?
     /// Why the state is what it is, when that is not obvious; a sentence.
     public var note: String?
     /// Where and when the cluster runs it by itself; nil where that is not known, or as it is by default.

@@ -3,6 +3,9 @@ import ClusterModel
 extension ClusterMachine {
     /// Why a disk of the VM cannot be deleted; nil if it can.
     public func obstacle(toDeletingDisk disk: String) -> String? {
+        if machine.pendingRemovals?.contains(VMDevice(.disk, disk)) == true {
+            return "The guest of \(name) has not released disk \(disk) yet. Unmount it and detach it again, or restart the VM."
+        }
         let isPending = planned?.disks.contains { $0.name == disk }
         let isAttached = machine.definition.disks.contains { $0.name == disk }
         if isPending ?? isAttached {

@@ -45,7 +45,7 @@ extension VirtualMachine {
         let rest = storedDisks.filter { !names.contains($0.name) }.map { VMDisk(name: $0.name, byteCount: $0.byteCount, isThin: $0.isThin) }
         var copy = self
         (copy.definition, copy.detached) = (new, rest.isEmpty ? nil : rest)
-        return copy
+        return copy.withPendingRemovals(pendingRemovals ?? [])
     }
 
     /// What each disk lacks to have the sizes of a definition, in bytes; nothing for those that have enough. Thin disks that are there grow when
