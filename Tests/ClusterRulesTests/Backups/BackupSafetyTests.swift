@@ -111,9 +111,34 @@ struct BackupSafetyTests {
         try apply(.shelveMachine(machine: db, epoch: 1), at: StateFixture.place(), to: &state)
         #expect(BackupSubject(db, among: backups, in: state) == .ambiguous([first, second]))
         state.deletedMachines = nil
+        #expect(state.nameHolders == nil)
         #expect(BackupSubject(db, among: backups, in: state) == .ambiguous([first]))
         #expect(BackupSubject(db, among: backups, in: ClusterState()) == .machine(first))
         #expect(BackupSubject(old, among: backups, in: ClusterState()) == BackupSubject.none)
+    }
+
+    @Test("A restore also offers the purged VM that had the name last, although its backups have another name")
+    func lastHolder() throws {
+        var state = try cluster("db", "db-new")
+        state.level = ClusterState.outcomeLevel
+        let (db, old, new) = (VMName(unchecked: "db"), VMName(unchecked: "db-old"), VMName(unchecked: "db-new"))
+        let (first, second, third) = (StateFixture.uuid(1), StateFixture.uuid(2), StateFixture.uuid(3))
+        func run(_ commands: ClusterCommand...) throws {
+            for command in commands { try apply(command, at: StateFixture.place(), to: &state) }
+        }
+        try run(.renameMachine(machine: db, to: old), .renameMachine(machine: new, to: db))
+        try run(.shelveMachine(machine: db, epoch: 1), .discardMachine(id: second), .forgetMachine(id: second))
+        #expect(state.lastHolder(of: db) == second && state.machineIDs(named: db) == [second])
+        #expect(BackupSubject(db, among: [(first, db), (second, new)], in: state) == .ambiguous([first, second]))
+        #expect(BackupSubject(db, among: [(second, new)], in: state) == .ambiguous([second]))
+        // A new VM ends the record, so that its own backups are unambiguous.
+        try run(.addMachine(machine: StateFixture.machine("db", number: 3), owner: StateFixture.id(1), epoch: 1))
+        try run(.shelveMachine(machine: db, epoch: 1))
+        #expect(state.lastHolder(of: db) == third && BackupSubject(db, among: [(third, db), (second, new)], in: state) == .machine(third))
+        for number in 0..<600 {
+            try run(.renameMachine(machine: number == 0 ? old : VMName(unchecked: "n\(number - 1)"), to: VMName(unchecked: "n\(number)")))
+        }
+        #expect(state.nameHolders?.count == 500 && state.lastHolder(of: VMName(unchecked: "n598")) == first)
     }
 
     @Test("A repository stays known when its plan leaves, keeps its own key, and warns while it is damaged")

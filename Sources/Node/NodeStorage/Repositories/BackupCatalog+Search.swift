@@ -135,7 +135,8 @@ extension BackupCatalog {
             let id = one.backup.machineID
             let existing = state.machines.values.first { $0.machine.definition.id == id }.map { "exists as \($0.name)" }
             let fate = existing ?? state.knownMachines.first { $0.id == id }.map { "deleted as \($0.name)" } ?? "not in the cluster"
-            return "\n  --uuid \(id.uuidString.lowercased())  \(fate); newest backup \(one.kept.summary)"
+            let last = state.machines[name] == nil && state.lastHolder(of: name) == id ? ", had this name last" : ""
+            return "\n  --uuid \(id.uuidString.lowercased())  \(fate)\(last); newest backup \(one.kept.summary)"
         }
         return error(
             .refused, "The name \(name) does not identify one VM. Select the VM with --uuid, or a backup with --id:" + lines.joined())

@@ -45,6 +45,8 @@ public struct ClusterState: Hashable, Sendable, Codable {
     public var replicationRules: [ReplicationRule]?
     /// Oldest first; nil for none. From level 19 on.
     public var relocatedVMs: [RelocatedVM]?
+    /// The names that VMs have got or lost by renaming, oldest first; nil for none. From level 22 on.
+    public var nameHolders: [NameHolder]?
     /// nil until the first schedule. From level 19 on.
     public var rehearsals: Rehearsals?
 

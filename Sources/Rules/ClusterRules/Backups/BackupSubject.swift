@@ -28,7 +28,8 @@ public enum BackupSubject: Hashable, Sendable {
         }
         // If the VM was renamed, or another VM has had the name since, the administrator can mean a VM that has no backup.
         let lastName = state.knownMachines.first { $0.id == only }?.name ?? backups.first { $0.id == only }?.name
-        self = lastName == name && (holders.isEmpty || holders.contains(only)) ? .machine(only) : .ambiguous(candidates)
+        let known = state.knownMachines.filter { $0.name == name }
+        self = lastName == name && (known.isEmpty || known.contains { $0.id == only }) ? .machine(only) : .ambiguous(candidates)
     }
 }
 
@@ -38,6 +39,8 @@ extension ClusterState {
         machines.values.map(\.machine.definition) + (deletedMachines ?? []).map(\.machine.definition)
     }
 
-    /// The UUIDs of the existing and the deleted VMs that have `name`.
-    public func machineIDs(named name: VMName) -> Set<UUID> { Set(knownMachines.filter { $0.name == name }.map(\.id)) }
+    /// The UUIDs of the existing and the deleted VMs that have `name`, and of the VM that had it last.
+    public func machineIDs(named name: VMName) -> Set<UUID> {
+        Set(knownMachines.filter { $0.name == name }.map(\.id) + [lastHolder(of: name)].compactMap(\.self))
+    }
 }

@@ -26,6 +26,7 @@ extension ClusterState {
         machines[name] = nil
         machines[new] = machine
         recordNaming(of: new, at: place)
+        recordHolder(machine.machine.definition.id, of: name, new)
         renameInBackups(name, to: new)
         renameInRehearsals(name, to: new)
         replaceDependency(name, with: new, at: place)
@@ -80,6 +81,7 @@ extension ClusterState {
         machine.definition.emptyDrives { images?[$0]?.digest == nil }
         machines[name] = ClusterMachine(machine: machine, owner: owner, epoch: deleted.epoch + 1, desired: .stopped, policy: deleted.policy)
         recordNaming(of: name, at: place)
+        recordHolder(id, of: name)
         keepInBackups(deleted.machine.definition, as: name)
         machines[name]?.snapshots = deleted.snapshots
         machines[name]?.replication = deleted.replication

@@ -32,6 +32,7 @@ extension ClusterState {
         try checkNetworks(of: machine.definition)
         machines[machine.name] = ClusterMachine(machine: machine, owner: owner, epoch: epoch, desired: .stopped)
         recordNaming(of: machine.name, at: place)
+        forgetHolder(of: machine.name)
         renewGenerationID(of: machine.name, at: place)
         if machine.isIncomplete != true {
             recordEvent(.vmCreated, node: owner, vm: machine.name, at: place)
