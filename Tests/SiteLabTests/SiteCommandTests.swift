@@ -41,6 +41,10 @@ struct SiteCommandTests {
             #expect(try await !guest.points(at: dr).isEmpty)
             try await dr.apus("replica remove web1 --yes")
             #expect(try await dr.status(of: guest.name) == nil)
+            try await dr.apus("vm restore web1")
+            #expect(try await !guest.points(at: dr).isEmpty)
+            try await dr.apus("replica remove web1 --yes --purge")
+            #expect(try await dr.client().call(Endpoints.deletedMachines).isEmpty)
         }
     }
 

@@ -8,8 +8,38 @@ import Testing
 
 @testable import ClusterTesting
 
-@Suite("Ownership after replication has stopped", .enabled(if: geteuid() == 0, "The lab needs root."))
+@Suite("Ownership after replication has stopped", .serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct SiteOwnerTests {
+    @Test("A restored or recreated VM does not start beside the VM that the other site has taken over", .timeLimit(.minutes(14)))
+    func restoredVM() async throws {
+        let repository = FileManager.default.temporaryDirectory.appending(path: "apus-owner-\(UUID())").path
+        defer { try? FileManager.default.removeItem(atPath: repository) }
+        try await TwoSites.run { sites in
+            let (hq, dr) = (sites.hq, sites.dr)
+            let guest = try await sites.guest(1, starts: false) { $0.firmware = .bios }
+            let original = try await hq.client().machine(guest.name).machine.definition
+            try await hq.apus("backup add nightly web1 --to \(repository) --no-verify")
+            try await hq.apus("backup run nightly")
+            try await guest.replicate(every: "1h")
+            try await dr.apus("replica failover web1 --yes")
+            try #require(try await eventually(within: 60) { try await hq.status(of: guest.name)?.replication?.role == .superseded })
+            try await hq.apus("vm delete web1 --yes --purge")
+
+            #expect(try await hq.attempt("backup restore web1").errors.contains("Site dr runs the VM web1"))
+            #expect(try await hq.status(of: guest.name) == nil)
+            try await hq.apus("backup restore web1 --as copy")
+            let copy = try await hq.client().machine(VMName(unchecked: "copy")).machine.definition
+            #expect(copy.id != original.id && copy.interfaces[0].mac != original.interfaces[0].mac)
+
+            var recreated = original
+            recreated.id = UUID()
+            _ = try await hq.client().createMachine(CreateMachineRequest(definition: recreated))
+            #expect(try await hq.attempt("vm start web1").errors.contains("Site dr runs the VM web1"))
+            try await hq.apus("replica remove web1 --force")
+            try await hq.apus("vm start web1")
+        }
+    }
+
     @Test("A stale replica does not run beside its VM, and a deleted superseded VM can be undeleted", .timeLimit(.minutes(14)))
     func staleReplica() async throws {
         try await TwoSites.run { sites in

@@ -43,6 +43,7 @@ struct SiteReplicaTests {
             #expect(try await !guest.points(at: dr).isEmpty)
             try await dr.apus("replica remove web1 --yes")
             try await hq.apus("replica sync web1")
+            #expect(try await dr.client().call(Endpoints.deletedMachines).isEmpty)
             #expect(try await dr.machine(guest.name).definition.interfaces.map(\.bridge) == ["br0"])
         }
     }

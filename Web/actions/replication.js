@@ -76,7 +76,8 @@ export function replicaActions({ name, role, site, uncommittedFailover }, sessio
       ...failoverActions(name, session),
       action('Delete replica…', {
         title: `Delete the replica ${name}?`, yes: 'Delete', isDangerous: true, field: { label: `Type "${name}" to confirm.`, mustBe: name },
-        text: `The replica and its recovery points are deleted permanently. If site ${site} still replicates the VM, it creates a new replica.`,
+        text: `If site ${site} still replicates the VM, it creates a new replica. Until then, or until its space is needed, `
+          + 'you can undelete the replica with its recovery points.',
       }, `Removing the replication of ${name}`, () => call('POST', route('replicas', 'remove'), { selection, deletesReplicas: true })),
     ]
     case 'superseded': return [action('Fail back…', {

@@ -88,20 +88,40 @@ extension ReplicationService {
         if request.force == true, state.hasLevel(ClusterState.recoveryLevel) {
             try await change(.changeReplicas(batch: .makeIndependent(vms: selected.map(\.machine.definition.id))))
         }
-        for replica in statuses where replica.role == .replica {
-            guard try await memberView().state.machines[replica.name]?.replication?.role == .replica else { continue }
-            // A replica that can be undeleted would block the next replication of its VM.
-            let purges = state.hasLevel(ClusterState.protectionLevel)
-            try await machines.deleteMachine(replica.name, purges: purges)
-            if !purges { try await machines.discardMachine(replica.id) }
+        for vm in selected where request.force == true {
+            guard let site = duplicateSite(of: vm, in: state) else { continue }
+            try await change(.changeReplicas(batch: .allowDuplicate(vm: vm.machine.definition.id, site: site)))
         }
+        for replica in statuses where replica.role == .replica { try await delete(replica, purges: request.purgesReplicas == true) }
         // A VM that another rule covers is still replicated.
         let after = try await memberView().state
         return statuses.filter { $0.role == .replica || after.machines[$0.name]?.replication == nil }
     }
 
+    /// A replica can be the last copy of its VM, so it stays as a deleted VM unless the request purges it.
+    private func delete(_ replica: ReplicaStatus, purges: Bool) async throws(APIError) {
+        let state = try await memberView().state
+        guard state.machines[replica.name]?.replication?.role == .replica else { return }
+        let purgesAtOnce = purges && state.hasLevel(ClusterState.protectionLevel)
+        try await machines.deleteMachine(replica.name, purges: purgesAtOnce)
+        if purges {
+            if !purgesAtOnce { try await machines.discardMachine(replica.id) }
+        } else if state.hasLevel(ClusterState.outcomeLevel) {
+            try await change(.changeReplicas(batch: .allowReplacement(vms: [replica.id])))
+        }
+    }
+
+    /// The site that owns the identity of a VM that is not replicated.
+    private func duplicateSite(of vm: ClusterMachine, in state: ClusterState) -> UUID? {
+        guard vm.replication == nil else { return nil }
+        let identity = VMIdentity(vm.startDefinition)
+        return SiteIdentityCheck.sites(toAskAbout: vm, in: state).map(\.id).first { site in
+            runtime.state.contacts[site].report.map { SiteIdentityCheck(of: identity, against: $0, in: state).isOwned } ?? false
+        }
+    }
+
     private func checkRemoval(of vm: ClusterMachine, _ request: RemoveReplicasRequest, in state: ClusterState) throws(APIError) {
-        if vm.replication == nil, vm.formerReplication != nil, request.force == true { return }
+        if vm.replication == nil, request.force == true, vm.formerReplication != nil || duplicateSite(of: vm, in: state) != nil { return }
         guard let replication = vm.replication else { throw error(.refused, "\(vm.name) is not replicated. See: apus replica list") }
         switch replication.role {
         case .test: throw error(.refused, "\(vm.name) is a test copy. End the test with `apus replica test --stop`.")

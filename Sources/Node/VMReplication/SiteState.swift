@@ -19,6 +19,10 @@ package struct SiteState: SecondSite {
         await StartGate(runtime: SiteRuntime(tools: tools, state: self)).obstacle(toStarting: entry)
     }
 
+    package func conflict(with vm: VMIdentity, _ tools: MachineTools) async -> String? {
+        await StartGate(runtime: SiteRuntime(tools: tools, state: self)).conflict(with: vm)
+    }
+
     package func recoverMove(of vm: any SiteHandle) async {
         await SiteMoveCompletion(runtime: SiteRuntime(tools: vm.tools, state: self)).recover(vm)
     }

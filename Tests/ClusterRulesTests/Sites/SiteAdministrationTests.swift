@@ -31,6 +31,7 @@ struct SiteAdministrationTests {
         let scripts: [World.Defect: [(World.Command, Int)]] = [
             .ignoresVerdict: [(.remove, hq), (.failOver, dr)],
             .ignoresConflict: [(.remove, hq), (.stop, hq), (.failOver, dr), (.start, hq)],
+            .ignoresIdentity: [(.forceFailOver, dr), (.delete, hq), (.recreate, hq), (.start, hq)],
             .supersedesAtOnce: [(.remove, hq), (.cutLink, hq), (.failOver, dr), (.add, hq), (.restoreLink, hq), (.poll, hq)],
         ]
         for (defect, script) in scripts {
@@ -70,6 +71,39 @@ struct SiteAdministrationTests {
         try play([(.stop, hq), (.delete, hq), (.failOver, dr), (.restore, hq)], rejecting: (.start, hq))
         try play([(.stop, hq), (.delete, hq), (.purge, hq), (.poll, dr), (.restore, hq), (.poll, dr)], rejecting: (.failOverAll, dr))
         try play([(.test, dr), (.stop, hq), (.start, hq)])
+    }
+
+    @Test("A VM without a record of replication does not start beside the VM that has its identity", arguments: [false, true])
+    func recreatedVM(keepsUUID: Bool) throws {
+        let script: [(World.Command, Int)] = [(.forceFailOver, dr), (.delete, hq)] + (keepsUUID ? [(.purge, hq)] : []) + [(.recreate, hq)]
+        let world = try play(script, rejecting: (.start, hq))
+        try play(script + [(.stop, dr), (.start, hq)], rejecting: (.start, dr))
+        try play(script + [(.cutLink, hq), (.start, hq)])
+        try play(script + [(.forceRemove, hq), (.start, hq)])
+        try play(script + [(.forceRemove, dr), (.start, hq)])
+
+        var (vm, report) = (try #require(world[hq]), world.report(to: hq))
+        func conflict() -> String? {
+            SiteIdentityCheck(of: VMIdentity(vm.startDefinition), against: report, in: world.states[hq]).conflict(
+                at: SiteName(unchecked: "dr"))
+        }
+        #expect(conflict()?.contains(keepsUUID ? "UUID" : "MAC address") == true)
+        report.identities = nil
+        #expect(conflict() != nil, "An older release reports only UUIDs.")
+        (vm.machine.definition.id, vm.machine.definition.interfaces, report) = (StateFixture.uuid(77), [], world.report(to: hq))
+        #expect(conflict() == nil, "The name alone is no conflict.")
+    }
+
+    @Test("A removed replica can be undeleted until the other site replicates its VM again")
+    func removedReplica() throws {
+        let undeleted = try play([(.cutLink, hq), (.remove, dr), (.undelete, dr), (.failOver, dr)])
+        #expect(undeleted[dr]?.desired == .running)
+        let replaced = try play([(.remove, dr), (.cycle, hq)])
+        #expect(replaced[dr]?.replication?.role == .replica && replaced.states[dr].deletedMachines == nil)
+        try play([(.remove, dr), (.undelete, dr), (.delete, dr)], rejecting: (.cycle, hq))
+        for batch: ReplicationBatch in [.allowReplacement(vms: []), .allowDuplicate(vm: TwoSiteWorld.vm, site: World.peer)] {
+            #expect(ClusterCommand.changeReplicas(batch: batch).level == ClusterState.outcomeLevel)
+        }
     }
 
     @Test("Replication waits for a deleted copy to be undeleted or purged")
@@ -122,7 +156,7 @@ struct SiteAdministrationTests {
     /// Runs commands that must succeed, and then one that must fail.
     @discardableResult
     private func play(
-        _ script: [(World.Command, Int)], rejecting last: (World.Command, Int)? = nil, level: Int = ClusterState.recoveryLevel,
+        _ script: [(World.Command, Int)], rejecting last: (World.Command, Int)? = nil, level: Int = ClusterState.outcomeLevel,
         at location: SourceLocation = #_sourceLocation
     ) throws -> World {
         var world = try World(level: level)

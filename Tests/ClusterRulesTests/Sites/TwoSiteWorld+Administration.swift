@@ -8,13 +8,13 @@ extension TwoSiteWorld {
     /// A command is atomic, but polls, replication cycles and link outages happen at any time. Site 0 begins with the running primary.
     struct Administration {
         enum Command: CaseIterable {
-            case add, remove, forceRemove, delete, purge, undelete, restore, test, stopTest
+            case add, remove, forceRemove, delete, purge, undelete, restore, recreate, test, stopTest
             case failOver, failOverAll, forceFailOver, commit, failBack, move, start, stop
             case poll, cycle, cutLink, restoreLink
         }
 
         /// Omitted checks that the simulation must detect.
-        enum Defect { case ignoresVerdict, ignoresConflict, supersedesAtOnce }
+        enum Defect { case ignoresVerdict, ignoresConflict, ignoresIdentity, supersedesAtOnce }
 
         /// A command that does not apply, or that a rule rejects.
         private struct Rejected: Error {}
@@ -31,7 +31,7 @@ extension TwoSiteWorld {
         private let protection: ProtectionSettings?
         private let defect: Defect?
 
-        init(level: Int = ClusterState.recoveryLevel, defect: Defect? = nil) throws {
+        init(level: Int = ClusterState.outcomeLevel, defect: Defect? = nil) throws {
             var definition = StateFixture.machine("web").definition
             definition.interfaces = MACAddress("52:54:00:00:00:01").map { [VMInterface(name: "net0", mac: $0, bridge: "br0")] } ?? []
             var states = try [TwoSiteWorld.site(isReplica: false).state, TwoSiteWorld.site(isReplica: true).state]
@@ -63,9 +63,13 @@ extension TwoSiteWorld {
             do { try perform(command, at: here) } catch is Rejected, is CommandRejection, is ReplicaRejection { hasSucceeded = false }
             let isForced =
                 command == .forceFailOver || [0, 1].contains { self[$0]?.formerReplication != nil && self[$0]?.siteGeneration == nil }
-            if runsTwice, !before.runsTwice, isLinkUp, !isForced { throw Violation(reason: "\(command) started a second copy") }
+            // Neither site owns the identity if both have created the VM themselves.
+            let isOwned = [0, 1].contains { self[$0]?.counterpartSite != nil }
+            if runsTwice, !before.runsTwice, isLinkUp, !isForced, isOwned { throw Violation(reason: "\(command) started a second copy") }
             for site in [0, 1] where command != .purge && command != .undelete {
-                guard (states[site].deletedMachines ?? []).starts(with: before.states[site].deletedMachines ?? []) else {
+                let isReplacing = [.cycle, .move].contains(command)
+                let kept = (before.states[site].deletedMachines ?? []).filter { !(isReplacing && $0.isReplaceable == true) }
+                guard kept.allSatisfy((states[site].deletedMachines ?? []).contains) else {
                     throw Violation(reason: "\(command) purged a deleted VM")
                 }
             }
@@ -79,7 +83,8 @@ extension TwoSiteWorld {
             case .delete: try log(.shelveMachine(machine: Self.name, epoch: vm(at: here).epoch), at: here)
             case .purge: try purge(deletedID(at: here), at: here)
             case .undelete: try log(.restoreMachine(id: deletedID(at: here), name: Self.name, owner: StateFixture.id(1)), at: here)
-            case .restore: try restore(at: here)
+            case .restore: try restore(with: protection, at: here)
+            case .recreate: try restore(with: nil, at: here)
             case .test: try test(at: here)
             case .stopTest:
                 guard let copy = testCopy(at: here) else { throw Rejected() }
@@ -117,7 +122,11 @@ extension TwoSiteWorld {
             let id = vm.machine.definition.id
             if vm.replication?.role == .replica {
                 try log(.shelveMachine(machine: vm.name, epoch: vm.epoch), at: here)
-                return try purge(id, at: here)
+                return try log(.changeReplicas(batch: .allowReplacement(vms: [id])), at: here)
+            }
+            if force, vm.counterpartSite == nil {
+                try require(isLinkUp && identityCheck(of: vm, at: here).isOwned)
+                return try log(.changeReplicas(batch: .allowDuplicate(vm: id, site: Self.peer)), at: here)
             }
             try require(force || vm.replication?.role == .primary)
             try log(.changeReplicas(batch: .remove(vms: [id], tag: nil)), at: here)
@@ -125,7 +134,9 @@ extension TwoSiteWorld {
         }
 
         /// A restored VM gets a new UUID if a deleted VM still has the old one.
-        private mutating func restore(at here: Int) throws {
+        ///
+        /// - Parameter protection: nil stands for all ways to create the VM without its replication, such as an import or `apus apply`.
+        private mutating func restore(with protection: ProtectionSettings?, at here: Int) throws {
             var definition = backup
             if states[here].deletedMachines?.contains(where: { $0.machine.definition.id == backup.id }) == true { definition.id = newID() }
             let restored = RestoredProtection(of: definition, original: (backup.id, backup.name), former: protection, in: states[here])
@@ -175,7 +186,16 @@ extension TwoSiteWorld {
                     SiteConflict.obstacle(toStarting: vm, report: report, isReachable: isLinkUp, isConfirmed: isConfirmed, in: states[here])
                         == nil)
             }
+            if isLinkUp, defect != .ignoresIdentity {
+                for site in SiteIdentityCheck.sites(toAskAbout: vm, in: states[here]) {
+                    try require(identityCheck(of: vm, at: here).obstacle(at: site.name) == nil)
+                }
+            }
             try log(.startMachine(machine: Self.name), at: here)
+        }
+
+        private func identityCheck(of vm: ClusterMachine, at here: Int) -> SiteIdentityCheck {
+            SiteIdentityCheck(of: VMIdentity(vm.startDefinition), against: report(to: here), in: states[here])
         }
 
         // MARK: Background work

@@ -20,6 +20,8 @@ public struct RemoveReplicasRequest: Hashable, Sendable, Codable {
     public var deletesReplicas: Bool?
     /// Confirms that superseded VMs become ordinary VMs, although the other site can be running them.
     public var force: Bool?
+    /// Makes the deletion of replicas permanent. Otherwise, they can be undeleted.
+    public var purgesReplicas: Bool?
 
     public init(selection: VMSelection, deletesReplicas: Bool? = nil, force: Bool? = nil) {
         (self.selection, self.deletesReplicas, self.force) = (selection, deletesReplicas, force)

@@ -94,6 +94,7 @@ extension RemoveReplicasRequest: Described {
     public static var notes: [String: Note] {
         [
             "selection": "A tag also removes its rule.", "deletesReplicas": "Must be true if the selection contains a replica.",
+            "purgesReplicas": "Deletes the replicas permanently. Otherwise, they can be undeleted until their space is needed.",
             "force": "Allows the VMs to run at both sites. Must be true if the selection contains a superseded VM.",
         ]
     }

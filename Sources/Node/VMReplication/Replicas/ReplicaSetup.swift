@@ -145,7 +145,7 @@ struct ReplicaSetup: SitePart {
     /// A deleted VM still holds the UUID.
     private func purgeDeletedCopy(in state: ClusterState) async throws {
         guard let deleted = try ReplicaAdmission.replaceableCopy(of: id, from: site, in: state) else { return }
-        if deleted.isDiscarded != true, deleted.machine.hasJournal == true {
+        if deleted.isDiscarded != true, deleted.isReplaceable != true, deleted.machine.hasJournal == true {
             let journal = deleted.machine.extents(of: VirtualMachine.journalName)
             let points = try await RecoveryPointStore.summary(of: storage.bytes(of: journal)).points
             if points.contains(where: \.isPinned) { throw ReplicaAdmission.rejection(keeping: deleted, for: site) }

@@ -5,7 +5,7 @@ import Foundation
 import NodeContext
 import VMRuntime
 
-/// Gathers the facts for ``SiteStartGate`` and ``SiteConflict`` before the start of a VM that is or was replicated.
+/// Gathers the facts for ``SiteStartGate``, ``SiteConflict`` and ``SiteIdentityCheck``. Every start of a VM passes through it.
 struct StartGate: SitePart {
     let runtime: SiteRuntime
 
@@ -14,6 +14,38 @@ struct StartGate: SitePart {
 
     /// Why the VM must not start now; nil if it may. A known link outage causes no delay.
     func obstacle(toStarting entry: ClusterMachine) async -> String? {
+        if let obstacle = await replicationObstacle(toStarting: entry) { return obstacle }
+        guard let state = await registry.state else { return nil }
+        for site in SiteIdentityCheck.sites(toAskAbout: entry, in: state) {
+            if let obstacle = await check(VMIdentity(entry.startDefinition), at: site, in: state)?.obstacle(at: site.name) {
+                return obstacle
+            }
+        }
+        return nil
+    }
+
+    /// Names the VM with the same UUID or MAC address that a paired site runs; nil if there is none.
+    func conflict(with vm: VMIdentity) async -> String? {
+        guard let state = await registry.state else { return nil }
+        for site in (state.sites?.peers ?? [:]).values {
+            if let conflict = await check(vm, at: site, in: state)?.conflict(at: site.name) { return conflict }
+        }
+        return nil
+    }
+
+    /// Returns nil if the site has no such VM, or is unreachable. The regular poll answers for most VMs, so that they start at once.
+    private func check(_ vm: VMIdentity, at site: PeerSite, in state: ClusterState) async -> SiteIdentityCheck? {
+        func compare() -> SiteIdentityCheck? { contacts[site.id].report.map { SiteIdentityCheck(of: vm, against: $0, in: state) } }
+        let known = compare()
+        guard known?.hasMatch != false else { return nil }
+        // After a match, the link gets a new attempt, because it can have returned since the last poll.
+        guard known != nil || !contacts[site.id].hasFailed(since: clock.now - .seconds(60)) else { return nil }
+        let isPatient = known != nil && contacts[site.id].failedAt == nil
+        guard await ClaimExchange(runtime: runtime).ask(site.id, within: .seconds(isPatient ? 3 : 1)) else { return nil }
+        return compare()
+    }
+
+    private func replicationObstacle(toStarting entry: ClusterMachine) async -> String? {
         guard let id = entry.counterpartSite, entry.siteGeneration != nil, let state = await registry.state else { return nil }
         if let obstacle = state.replicationObstacle(toStarting: entry) { return obstacle }
         let (site, name) = (state.site(id), state.siteName(id))

@@ -7,6 +7,8 @@ import Foundation
 package protocol SecondSite: Sendable {
     /// Why this site must not start the VM now; nil if it may.
     func obstacle(toStarting entry: ClusterMachine, _ tools: MachineTools) async -> String?
+    /// Names the VM with the same UUID or MAC address that a paired site runs; nil if there is none.
+    func conflict(with vm: VMIdentity, _ tools: MachineTools) async -> String?
     /// Continues a move between sites that no task is executing.
     func recoverMove(of vm: any SiteHandle) async
     /// Stops the uploads and readers of a replica until the returned function is called. The caller holds the VM's operation lock.

@@ -16,6 +16,8 @@ extension VMController {
             if let local {
                 try await goOn(local)
             } else if let exclusion = await exclusion {
+                // The other node would take this start for the restart of a VM that has been running.
+                try await requireSiteOwnership()
                 try await startElsewhere(because: exclusion)
                 return false
             } else {

@@ -35,7 +35,7 @@ extension MachineMaker {
     ) async throws(APIError) -> VMStatus {
         let others = await machineStatuses().map(\.machine)
         let stored = await registry.state?.knownMachines ?? []
-        let id = isStaging ? UUID() : found.restoredID(among: stored + others.map(\.definition))
+        let id = isStaging ? UUID() : await restoredID(of: found, as: name, among: stored + others.map(\.definition))
         return try await begin(name, id) { (progress) async throws(APIError) in
             do {
                 return try await found.repository.reading(found.backup, at: self.configuration.restoringPlace(of: id)) { open in
@@ -43,6 +43,7 @@ extension MachineMaker {
                     var definition = known
                     (definition.name, definition.id) = (name, id)
                     if macConflict(of: definition, among: others) != nil { definition = known.copy(named: name, id: id) }
+                    if !isStaging { try await self.checkOtherSites(for: &definition, original: known, starts: isLazy) }
                     if isStaging { definition.tags = nil }
                     // A live restore needs a running guest.
                     definition.isTemplate = isLazy ? nil : known.isTemplate
@@ -60,5 +61,23 @@ extension MachineMaker {
                 }
             } catch { throw self.translate(error, while: "Restoring \(name)") }
         }
+    }
+
+    /// A copy under another name must not take the UUID of a VM that another site runs.
+    private func restoredID(of found: FoundBackup, as name: VMName, among known: [VMDefinition]) async -> UUID {
+        let id = found.restoredID(among: known)
+        guard name != found.backup.machine else { return id }
+        return await tools.secondSite.conflict(with: VMIdentity(id: id, name: name), tools) == nil ? id : UUID()
+    }
+
+    /// Rejects a restore whose start would be rejected. A copy under another name gets new MAC addresses instead.
+    private func checkOtherSites(for definition: inout VMDefinition, original: VMDefinition, starts: Bool) async throws(APIError) {
+        guard let conflict = await tools.secondSite.conflict(with: VMIdentity(definition), tools) else { return }
+        guard definition.name == original.name else {
+            definition = original.copy(named: definition.name, id: definition.id)
+            return
+        }
+        guard starts else { return }
+        throw error(.refused, "\(conflict) Restore the backup as a copy with --as NEW-NAME, or without a start with --stopped.")
     }
 }

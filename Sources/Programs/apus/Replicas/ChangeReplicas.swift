@@ -61,15 +61,20 @@ struct RemoveReplicas: RemoteCommand {
         commandName: "remove", abstract: "Stop the replication of VMs, or delete their replicas.",
         discussion: """
             At the site that owns a VM, this command stops replication. The replica stays and becomes stale, because a site cannot \
-            delete data at its peer. Then run the command at the other site to permanently delete the replica and its recovery points. \
-            --tag also removes the rule for the tag.
+            delete data at its peer. Then run the command at the other site to delete the replica and its recovery points. --tag \
+            also removes the rule for the tag.
+
+            Without --purge, `apus vm restore` can undelete the replica until its volume needs the space, or until the other site \
+            replicates the VM again.
 
             EXAMPLES
               apus replica remove web
               apus replica remove --tag shop --yes
+              apus replica remove web --purge
             """)
     @OptionGroup var vms: VMSelectionOptions
     @Flag(help: "Do not ask for confirmation before deleting replicas.") var yes = false
+    @Flag(help: "Delete replicas permanently, and free their space at once.") var purge = false
     @Flag(help: "Make the VM independent of its copy at the other site. It can then run at both sites.") var force = false
     @OptionGroup var connection: ConnectionOptions
 
@@ -81,23 +86,28 @@ struct RemoveReplicas: RemoteCommand {
         }
         if !yes, !replicas.isEmpty {
             let names = replicas.map(\.name.rawValue).joined(separator: ", ")
-            try Question(text: "Permanently delete the replica and all recovery points of \(names)?", refusal: "Nothing was changed.")
+            let verb = purge ? "Permanently delete" : "Delete"
+            try Question(text: "\(verb) the replica and all recovery points of \(names)?", refusal: "Nothing was changed.")
                 .confirmExplicitly()
         }
-        let request = RemoveReplicasRequest(selection: vms.selection, deletesReplicas: !replicas.isEmpty, force: force)
+        var request = RemoveReplicasRequest(selection: vms.selection, deletesReplicas: !replicas.isEmpty, force: force)
+        // An older node rejects the field.
+        if purge { request.purgesReplicas = true }
         let removed = try await client.call(Endpoints.removeReplicas, body: request)
         try show(removed) {
             let independent = vms.names.filter { name in force && !removed.contains { $0.name == name } }
-            var lines = removed.map(Self.result) + independent.map { "\($0) is now independent of its copy at the other site." }
+            var lines = removed.map(result) + independent.map { "\($0) is now independent of its copy at the other site." }
             lines += (tag.map { ["VMs that get the tag \($0) are not replicated automatically."] } ?? [])
             return lines.isEmpty ? "No VM is replicated." : lines.joined(separator: "\n")
         }
     }
 
-    private static func result(_ vm: ReplicaStatus) -> String {
+    private func result(_ vm: ReplicaStatus) -> String {
         switch vm.role {
         case .primary: "\(vm.name) is no longer replicated. To delete its replica, run at site \(vm.site): apus replica remove \(vm.name)"
-        case .replica: "The replica \(vm.name) was deleted. If site \(vm.site) still replicates the VM, it creates a new replica."
+        case .replica:
+            "The replica \(vm.name) was deleted. If site \(vm.site) still replicates the VM, it creates a new replica."
+                + (purge ? "" : " Until then, or until its space is needed, you can undelete it with: apus vm restore \(vm.name)")
         case .superseded, .test: "\(vm.name) is now independent of the VM at site \(vm.site)."
         }
     }

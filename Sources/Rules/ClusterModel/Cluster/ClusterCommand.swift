@@ -204,6 +204,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
             ClusterState.recoveryLevel
         case .changeLeases(.reserve): ClusterState.recoveryLevel
         case .changeLeases: ClusterState.concurrencyLevel
+        case .changeReplicas(.allowDuplicate), .changeReplicas(.allowReplacement): ClusterState.outcomeLevel
         case .changeReplication(_, .beginFirstCopy): ClusterState.recoveryLevel
         case .changeReplicas(.setStale), .changeReplicas(.confirmResumed), .changeReplicas(.makeIndependent): ClusterState.recoveryLevel
         case .changeReplication(_, .failOver(_, .some)), .changeReplication(_, .switchPoint), .changeReplication(_, .finishRestore),

@@ -27,6 +27,9 @@ public struct DeletedMachine: Hashable, Sendable, Codable {
     public var deletedBy: String?
     /// Its room is being taken back, so it cannot be restored any more; nil for not.
     public var isDiscarded: Bool?
+    /// True for a replica that `apus replica remove` has deleted; otherwise nil. If the other site replicates the VM again, the new
+    /// replica replaces this one. From level 22 on.
+    public var isReplaceable: Bool?
 
     public init(machine: VirtualMachine, epoch: UInt64, policy: MachinePolicy?, deletedAt: WallTime, deletedBy: String?) {
         self.machine = machine

@@ -7,6 +7,9 @@ public struct VMIdentity: Hashable, Sendable, Codable {
     public var name: VMName
     public var macAddresses: [MACAddress]
 
+    /// Creates the identity of a VM whose MAC addresses are not known yet.
+    public init(id: UUID, name: VMName) { (self.id, self.name, macAddresses) = (id, name, []) }
+
     public init(_ definition: VMDefinition) {
         (id, name, macAddresses) = (definition.id, definition.name, definition.interfaces.map(\.mac))
     }
@@ -35,7 +38,7 @@ public struct PeerVM: Hashable, Sendable, Codable {
     public var isRunning: Bool { copy?.isRunning == true || duplicate?.isRunning == true }
 }
 
-/// What a site reports to one peer. The peer learns about other VMs only by naming them in its inquiry.
+/// What a site reports to one peer. The peer learns about VMs that were never replicated with it only by naming them in its inquiry.
 public struct OwnershipReport: Hashable, Sendable, Codable {
     /// The roles of the VMs that the site replicates with the peer.
     public private(set) var claims: [UUID: SiteClaim] = [:]
@@ -45,11 +48,15 @@ public struct OwnershipReport: Hashable, Sendable, Codable {
     public var vms: [UUID: PeerVM]?
     /// Whether a failover could start each replica of the peer. It omits unknown results, and is nil from an older release.
     public var startable: [UUID: Bool]?
+    /// The VMs that the site replicates or has replicated with the peer, except independent ones; nil from an older release.
+    public var identities: Set<VMIdentity>?
 
     /// Creates the report for a peer.
     public init(of state: ClusterState, for site: UUID, answering inquiry: Set<VMIdentity>? = nil) {
+        identities = []
         for entry in state.machines.values where entry.counterpartSite == site {
             let id = entry.machine.definition.id
+            if entry.siteGeneration != nil { identities?.insert(VMIdentity(entry.machine.definition)) }
             claims[id] = entry.replication.map { SiteClaim(vm: id, $0) }
             if entry.mayHaveDiverged { claims[id]?.isResumed = true }
             claims[id]?.awaitsFirstCopy = entry.awaitsFirstCopy
@@ -99,7 +106,7 @@ public struct OwnershipReport: Hashable, Sendable, Codable {
 
     // MARK: Coding
 
-    private enum CodingKeys: CodingKey { case claims, running, vms, startable }
+    private enum CodingKeys: CodingKey { case claims, running, vms, startable, identities }
 
     /// The protocol has the claims as a list.
     public init(from decoder: any Decoder) throws {
@@ -108,6 +115,7 @@ public struct OwnershipReport: Hashable, Sendable, Codable {
         running = try container.decode(Set<UUID>.self, forKey: .running)
         vms = try container.decodeIfPresent([UUID: PeerVM].self, forKey: .vms)
         startable = try container.decodeIfPresent([UUID: Bool].self, forKey: .startable)
+        identities = try container.decodeIfPresent(Set<VMIdentity>.self, forKey: .identities)
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -116,6 +124,7 @@ public struct OwnershipReport: Hashable, Sendable, Codable {
         try container.encode(running, forKey: .running)
         try container.encodeIfPresent(vms, forKey: .vms)
         try container.encodeIfPresent(startable, forKey: .startable)
+        try container.encodeIfPresent(identities, forKey: .identities)
     }
 }
 

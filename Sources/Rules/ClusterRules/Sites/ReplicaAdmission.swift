@@ -47,11 +47,12 @@ public enum ReplicaAdmission {
     /// The deleted VM that must be purged before a replica with its UUID is created; nil if there is none.
     ///
     /// - Throws: If an administrator has deleted the VM without purging it. The source of a move is replaceable, because the peer has
-    ///   received all its writes.
+    ///   received all its writes. So is a replica that `apus replica remove` has deleted, because the peer still has the VM.
     public static func replaceableCopy(of id: UUID, from site: UUID, in state: ClusterState) throws(ReplicaRejection) -> DeletedMachine? {
         guard let deleted = state.deletedMachines?.first(where: { $0.machine.definition.id == id }) else { return nil }
-        let hasMoved = deleted.replication.map { $0.site == site && $0.role == .replica && $0.settings.isTemporary == true } ?? false
-        guard hasMoved || deleted.isDiscarded == true else { throw rejection(keeping: deleted, for: site) }
+        let isReplica = deleted.replication.map { $0.site == site && $0.role == .replica } ?? false
+        let isReplaceable = isReplica && (deleted.isReplaceable == true || deleted.replication?.settings.isTemporary == true)
+        guard isReplaceable || deleted.isDiscarded == true else { throw rejection(keeping: deleted, for: site) }
         return deleted
     }
 

@@ -37,6 +37,13 @@ extension ClusterState {
         case .confirmResumed(let vms): next.changeMachines(withIDs: vms) { if $0.replication != nil { $0.formerReplication = nil } }
         case .makeIndependent(let vms):
             next.changeMachines(withIDs: vms) { if $0.replication == nil { $0.formerReplication?.generation = nil } }
+        case .allowDuplicate(let vm, let site):
+            let record = FormerReplication(site: site, generation: nil)
+            next.changeMachines(withIDs: [vm]) { if $0.replication == nil { $0.formerReplication = record } }
+        case .allowReplacement(let vms):
+            for (index, deleted) in (deletedMachines ?? []).enumerated() where deleted.replication?.role == .replica {
+                if vms.contains(deleted.machine.definition.id) { next.deletedMachines?[index].isReplaceable = true }
+            }
         }
         self = next
     }
