@@ -146,18 +146,28 @@ struct ReplicaPlacementTests {
         #expect(site.nodes == ["n1"] && site.forecast == [.unknown])
     }
 
-    @Test("The VMs share the free space of a volume")
+    @Test("The VMs share the free space of a volume, and one that lacks it starts without its other points")
     func volumeSpace() {
-        let (site, disk) = (Site(freeMiB: [4_000], replicaMiB: [1_024, 1_024]), DiskID("naa.1"))
+        var site = Site(freeMiB: [4_000], replicaMiB: [1_024, 1_024, 1_024])
         var space = FailoverSpace()
-        for number in 0..<2 { space.needed[vmName(number)] = [disk: 4 << 40] }
-        #expect(site.state.replicaPlacement(of: site.replicas, facts: site.facts, space: space).assumptions.count == 2)
-        space.free[disk] = 6 << 40
-        let placement = site.state.replicaPlacement(of: site.replicas, facts: site.facts, space: space)
-        #expect(placement.lackingSpace == [vmName(1)] && Array(placement.nodes.keys) == [vmName(0)])
+        let sizes: [UInt64] = [4 << 40, 4 << 40, 1 << 40]
+        for (number, size) in sizes.enumerated() { space.needed[vmName(number)] = [DiskID("naa.1"): size] }
+        let vms = site.replicas
+        #expect(site.state.replicaPlacement(of: vms, facts: site.facts, space: space).losingPoints.isEmpty)
+        space.free[DiskID("naa.1")] = 6 << 40
+        let placement = site.state.replicaPlacement(of: vms, facts: site.facts, space: space)
+        #expect(placement.nodes.count == 3 && Array(placement.losingPoints.keys) == [vmName(1)])
+
+        // A switch to another point cannot do without the space.
+        site.change(1) {
+            $0.replication?.role = .primary
+            $0.uncommittedFailover = UncommittedFailover(restoring: UUID())
+        }
+        let switched = site.state.replicaPlacement(of: vms, facts: site.facts, space: space)
+        #expect(switched.lackingSpace == [vmName(1)] && switched.losingPoints.isEmpty && switched.nodes.count == 2)
     }
 
-    @Test("A full volume ends the protection of a replica", arguments: [false, true])
+    @Test("A full volume endangers only a replica with thin disks", arguments: [false, true])
     func fullVolume(isThin: Bool) {
         var site = Site(freeMiB: [4_000], replicaMiB: [1_024])
         let extent = Extent(disk: DiskID("naa.1"), byteOffset: 0, byteCount: 16 << 20)
@@ -170,8 +180,8 @@ struct ReplicaPlacementTests {
             site.state.siteFailoverForecast(facts: site.facts, freeBytes: [extent.disk: free]).values.first?.state
         }
         #expect(forecast(free: 5 << 40) == .protected)
-        #expect(forecast(free: 1 << 40) == (isThin ? .protected : .unprotected))
-        #expect(forecast(free: 0) == (isThin ? .unknown : .unprotected))
+        #expect(forecast(free: 1 << 40) == .protected)
+        #expect(forecast(free: 0) == (isThin ? .unknown : .protected))
     }
 
     @Test("A repeated failover selects promoted VMs, but no other primaries")

@@ -25,7 +25,7 @@ struct SiteCommitTests {
             let points = try await guest.points(at: dr).map(\.id)
             let (old, new) = (try #require(points.first), try #require(points.last))
 
-            #expect(try await dr.apus("replica failover web1 --point \(old) --yes").contains("16 MiB of thick disks"))
+            #expect(try await dr.apus("replica failover web1 --point \(old) --yes").contains("apus replica commit"))
             try await expect("old", in: guest, at: dr)
             try await write("bad", in: guest, at: dr)
             let process = guest.processes(at: dr)

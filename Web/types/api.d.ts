@@ -770,6 +770,7 @@ interface SiteFailoverPlan {
 
 interface SiteFailoverResult {
   dataLossSeconds?: number  // The age of the recovery point. It lacks all later writes.
+  deletedPoints?: string[]  // The recovery points that the failover has deleted.
   details?: { definition: VMDefinition, isApplicationConsistent?: boolean, volumeBytes: Record<string, number>, warnings: string[] }  // Only in responses between nodes.
   isSkipped?: boolean  // True for a stale replica that was not selected by name. Its problem is not a failure.
   isTemplate?: boolean
@@ -777,6 +778,7 @@ interface SiteFailoverResult {
   point?: string  // The ID of the recovery point.
   problem?: string  // Why the operation failed for this VM. Absent on success.
   vm: string  // The VM, or its test copy.
+  warnings?: string[]  // What the failover has deleted or converted.
 }
 
 interface SiteGrant {

@@ -75,14 +75,15 @@ export function SiteFailover({ name, isTest }) {
             options: [['', hasFailedOver ? 'Select a point' : 'Newest'], ...points.map(pointOption)],
           })),
         !isTest && h(CheckField, {
-          label: 'Commit at once', hint: 'Deletes the other recovery points. Thick disks then need no copy.', isOn: commit, set: setCommit,
+          label: 'Commit at once', hint: 'Deletes the other recovery points. Thick disks then stay thick.', isOn: commit, set: setCommit,
         }),
         isTest && h(CheckField, { label: 'Also test VMs that a real failover could not start', isOn: force, set: setForce })),
     },
     ...isTest ? [] : [review],
     {
       title: 'Result', buttons: () => h(Close, { to: back }),
-      show: () => outcome.answer ? h(Results, { results: outcome.answer })
+      show: () => outcome.answer
+        ? together(h(Results, { results: outcome.answer }), h(WarningList, { warnings: outcome.answer.flatMap(result => result.warnings ?? []) }))
         : outcome.problem ? h(Problem, { text: outcome.problem }) : h('p.quiet', 'Keep this browser tab open. Starting the VMs…'),
     },
   ] })

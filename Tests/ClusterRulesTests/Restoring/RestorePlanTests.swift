@@ -97,6 +97,7 @@ struct RestorePlanTests {
             { $0.rooms[0].named.name = "shop/root" },  // Renamed, or its room is another's.
             { $0.rooms[0].named.extent.byteOffset += 1 << 30 },  // Moved.
             { $0.rooms = [] },
+            { $0.rooms.append(Self.room("web/root", at: 100, order: 5, beginsImage: true)) },  // Converted by a site failover.
             { reading in  // Larger, or a machine of its name was made since.
                 reading.owners[8] = OwnershipRecord(vmID: StateFixture.uuid(50), owner: NodeName(unchecked: "node1"), epoch: 1)
                 reading.rooms.append(Self.room("web/root", at: 100, order: 5))

@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    @Test("Only a thick disk with other points needs a copy, and a deletion is announced", arguments: [false, true])
+    @Test("A large thick disk keeps its points without a copy, and a deletion is announced", arguments: [false, true])
     func retention(isThin: Bool) throws {
         var state = try Self.site(after: []).state
         var vm = try #require(state.machine(withID: TwoSiteWorld.vm))
@@ -54,14 +54,49 @@ import Testing
             return PointRetention(of: vm, to: Self.new, journal: journal, commits: commits, in: state)
         }
         let needed = decide().neededBytes.values.reduce(0, +)
-        let expected: ClosedRange<UInt64> = isThin ? 0...0 : (4 << 40)...(5 << 40)
+        let expected: ClosedRange<UInt64> = isThin ? 0...0 : (512 << 20)...(1 << 30)
         #expect(decide().keepsPoints && expected.contains(needed))
-        #expect(decide().warnings.joined().contains("4096 GiB of thick disks") == !isThin)
+        #expect(decide().convertedDisks.isEmpty == isThin && decide().warnings.joined().contains("become thin") == !isThin)
         let (single, committed) = (decide([Self.new]), decide(commits: true))
         #expect(!single.keepsPoints && single.neededBytes.isEmpty && single.warnings.isEmpty)
         state.level = ClusterState.recoveryLevel - 1
         for result in [committed, decide()] {
             #expect(!result.keepsPoints && result.neededBytes.isEmpty && result.warnings.joined().contains("deletes"))
         }
+    }
+
+    @Test("A small thick disk and a detached disk without points stay thick")
+    func unconvertedDisks() throws {
+        let state = try Self.site(after: []).state
+        var vm = try #require(state.machine(withID: TwoSiteWorld.vm))
+        let (small, large) = (InPlaceConversion.headroomBytes, InPlaceConversion.headroomBytes + (1 << 20))
+        vm.machine.definition.disks = [VMDisk(name: "root", byteCount: large), VMDisk(name: "boot", byteCount: small)]
+        vm.machine.detached = [VMDisk(name: "old", byteCount: large), VMDisk(name: "own", byteCount: large)]
+        var journal = PointRetention.Journal(newest: Self.new, dependentPoints: [Self.old, Self.new], usedBytes: 0)
+        journal.unrelatedDisks = ["own"]
+        let retention = PointRetention(of: vm, to: Self.new, journal: journal, commits: false, in: state)
+        #expect(retention.convertedDisks.map(\.name) == ["root", "old"])
+    }
+
+    @Test("A conversion puts the metadata before the data, and the disk then never has to grow", arguments: [1, 3])
+    func conversion(dataExtents: Int) throws {
+        var machine = StateFixture.machine("web")
+        let disk = try #require(machine.storedDisk("root"))
+        let extents = (0..<UInt64(dataExtents + 2)).map { Extent(disk: StateFixture.dataDisk, byteOffset: $0 << 30, byteCount: 1 << 30) }
+        machine.place("root", at: extents)
+        let converted = InPlaceConversion.converting("root", in: machine)
+        #expect(converted.extents(of: "root") == [extents[dataExtents]] + extents[..<dataExtents] + [extents[dataExtents + 1]])
+        #expect(converted.storedDisk("root")?.isThin == true)
+        #expect(
+            ThinRoom.mark(in: InPlaceConversion.metadataBytes(of: disk) + disk.byteCount, for: disk.byteCount, hasSnapshots: false) == nil)
+    }
+
+    @Test("The report names each deleted point, and a full volume as the cause")
+    func report() {
+        let point = RecoveryPoint(id: Self.old, capturedAt: Date(timeIntervalSince1970: 0), receivedAt: Date(timeIntervalSince1970: 0))
+        let name = VMName(unchecked: "web")
+        let text = PointRetention.report(deleting: [point], of: name, lacksSpace: true).joined()
+        #expect(text.contains(Self.old.uuidString.prefix(8).lowercased()) && text.contains("1970-01-01") && text.contains("no space"))
+        #expect(PointRetention.report(deleting: [], of: name, lacksSpace: true).isEmpty)
     }
 }

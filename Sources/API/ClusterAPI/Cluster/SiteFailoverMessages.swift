@@ -78,6 +78,10 @@ public struct SiteFailoverResult: Hashable, Sendable, Codable, Described {
     public var details: RecoveryPointDetails?
     /// True for a template, which a failover does not start.
     public var isTemplate: Bool?
+    /// The recovery points that the failover has deleted.
+    public var deletedPoints: [UUID]?
+    /// What the failover has deleted or converted.
+    public var warnings: [String]?
 
     /// Creates the result.
     public init(
@@ -97,7 +101,8 @@ public struct SiteFailoverResult: Hashable, Sendable, Codable, Described {
     public static var notes: [String: Note] {
         pointNotes.merging([
             "vm": "The VM, or its test copy.", "problem": "Why the operation failed for this VM. Absent on success.",
-            "details": "Only in responses between nodes.",
+            "details": "Only in responses between nodes.", "deletedPoints": "The recovery points that the failover has deleted.",
+            "warnings": "What the failover has deleted or converted.",
         ]) {
             $1
         }
@@ -132,6 +137,8 @@ public struct SiteFailoverStep: Hashable, Sendable, Codable, Described {
     public var point: String?
     /// See ``SiteFailoverRequest/commit``.
     public var commit: Bool?
+    /// For `promote`, true if ``commit`` is set only because the volume cannot keep the recovery points. From level 22 on.
+    public var lacksSpace: Bool?
     /// For `start`, the planned node.
     public var node: NodeName?
     /// For `createCopy`, the name of the copy. An older version omits it and means `VM-test`.

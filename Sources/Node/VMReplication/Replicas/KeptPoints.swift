@@ -8,8 +8,8 @@ import NodeContext
 import RecoveryPoints
 import VMRuntime
 
-/// The recovery points of an uncommitted failover (decision 0072). A thin disk keeps the newest point in a snapshot, and the journal
-/// has a copy of each thick disk. Callers that make changes hold the lock of the replica.
+/// The recovery points of an uncommitted failover (decisions 0072 and 0093). A thin disk keeps the newest point in a snapshot, and the
+/// journal has a copy of each thick disk. Callers that make changes hold the lock of the replica.
 struct KeptPoints: SitePart {
     private static let snapshot = UncommittedFailover.snapshotName
 
@@ -18,26 +18,34 @@ struct KeptPoints: SitePart {
     var runtime: SiteRuntime { disks.runtime }
 
     /// Makes the points of a replica independent of later writes to its disks. After a failure, replication can continue.
-    func preserve() async throws {
-        let machine = try await disks.entry().machine
+    ///
+    /// - Parameter converted: The thick disks that become thin. The other thick disks are copied.
+    func preserve(converting converted: [VMDisk]) async throws {
         // An earlier attempt may have left the snapshot of an older point.
         try await deleteSnapshots()
         do {
-            let thin = try await disks.withStore { store in
-                try await store.prepareFailover(copying: Set(store.backingDisks.keys.filter { machine.storedDisk($0)?.isThin != true }))
+            // The conversion comes after all allocations, so that a full volume leaves the disks thick.
+            try await disks.allocateConversion(of: converted)
+            let thin = try await Set((disks.entry().machine.storedDisks.filter { $0.isThin == true } + converted).map(\.name))
+            let backing = try await disks.withStore { store in
+                try await store.prepareFailover(copying: Set(store.backingDisks.keys).subtracting(thin))
                 return store.backingDisks.keys.sorted()
             }
-            for name in thin { try await image(of: name).takeSnapshot(Self.snapshot) }
+            try await disks.convertInPlace(converted)
+            for name in backing { try await image(of: name).takeSnapshot(Self.snapshot) }
         } catch {
-            let cause = translate(error, while: "Keeping the recovery points of \(machine.name)")
-            do { try await deleteSnapshots() } catch { await disks.vm.log("failed to delete the snapshots of a failed failover", error) }
-            throw self.error(cause.code, "\(cause.message)\nTo fail over without the other recovery points, use --commit.")
+            let cause = translate(error, while: "Keeping the recovery points of \(disks.verified.name)")
+            do {
+                try await deleteSnapshots()
+                try await disks.freeUnusedExtents()
+            } catch { await disks.vm.log("failed to clean up after a failed failover", error) }
+            throw cause
         }
     }
 
     /// Gives a stopped VM the definition and the disks of a point, and then allows it to start.
     ///
-    /// - Parameter isFirst: Whether the call directly follows ``preserve()``. Otherwise, the disks can have any content.
+    /// - Parameter isFirst: Whether the call directly follows ``preserve(converting:)``. Otherwise, the disks can have any content.
     func restore(_ point: StoredPoint, isFirst: Bool) async throws {
         let change = try await ReplicaReconfiguration(disks, revertingTo: point)
         if change.isNeeded { try await change.apply() }

@@ -90,6 +90,12 @@ struct ReplicaDisks: SitePart {
         try await freeUnusedExtents()
     }
 
+    /// Keeps the detached disks of the newest point as disks of the VM. Otherwise, they are deleted with the recovery points.
+    func keepDetachedDisks(of newest: StoredPoint?) async throws {
+        let names = try await Set((entry().machine.detached ?? []).map(\.name)).filter { newest?.diskByteCounts[$0] != nil }
+        if !names.isEmpty { try await withJournal { try await $0.forgetRetiredDisks(names) } }
+    }
+
     /// Sets the size of a thin disk's image.
     func resizeImage(of disk: VMDisk) async throws {
         try await ThinImage(in: bytes(of: disk.name)).resize(to: disk.byteCount, allowsShrinking: true) {
@@ -162,7 +168,7 @@ struct ReplicaDisks: SitePart {
         guarded(try await storage.bytes(of: entry().machine.extents(of: disk)))
     }
 
-    private func guarded(_ bytes: StoredBytes) -> any ImageBytes {
+    func guarded(_ bytes: StoredBytes) -> any ImageBytes {
         GuardedBytes(base: bytes) { write in
             try Task.checkCancellation()
             _ = try await entry()

@@ -61,6 +61,7 @@ struct ReplicaStorage: SitePart {
             newest: stored.basePoint?.id, dependentPoints: pinned.union(stored.points.filter { !$0.isPinned }.map(\.id)),
             usedBytes: stored.compactedByteCount)
         facts.uncopiedPinnedPoints = pinned
+        facts.unrelatedDisks = Set((entry.machine.detached ?? []).map(\.name)).subtracting(stored.points.flatMap(\.diskByteCounts.keys))
         return PointRetention(of: entry, to: target, journal: facts, commits: commits, in: try await currentState())
     }
 

@@ -12,24 +12,32 @@ extension FailoverSteps {
     /// How long a commit holds the lock of a VM at a time while it copies pinned points.
     private static let copyStepDuration = Duration.seconds(3)
 
+    /// The outcome of ``promote(_:to:_:)``.
+    struct Promotion {
+        var point: RecoveryPoint
+        var deletedPoints: [RecoveryPoint] = []
+        var warnings: [String] = []
+    }
+
     /// Makes a replica a stopped primary, or selects another point for an uncommitted failover.
-    func promote(_ vm: isolated some SiteHandle, to pointID: UUID?, commits: Bool) async throws -> RecoveryPoint {
+    func promote(_ vm: isolated some SiteHandle, to pointID: UUID?, _ step: SiteFailoverStep) async throws -> Promotion {
         if await vm.logEntry?.canSwitchPoint == true {
             let point = try await vm.withOperationLock(for: .failover) { () async throws(APIError) -> RecoveryPoint in
                 do { return try await switchPoint(vm, to: pointID) } catch { throw translate(error, while: "Failing over \(vm.name)") }
             }
-            if commits { try await commit(vm) }
-            return point
+            if step.commit == true, step.lacksSpace != true { try await commit(vm) }
+            return Promotion(point: point)
         }
         return try await whileStopped(vm, role: .replica, doing: "Failing over") { entry, replication in
             let id = entry.machine.definition.id
-            let point = try await replicas.exclusively(id, "Promoting the replica") { access in
-                try await takeOver(entry, generation: replication.generation, at: pointID, commits: commits, access)
+            let promotion = try await replicas.exclusively(id, "Promoting the replica") { access in
+                try await takeOver(entry, generation: replication.generation, at: pointID, step, access)
             }
+            for warning in promotion.warnings { recordEvent(entry.name, warning, .warning) }
             try await vm.refreshStored()
             // The failover is the administrator's confirmation that this site owns the VM.
             ClearanceFile(runtime: runtime).add(SiteClearance(vms: [id]))
-            return point
+            return promotion
         }
     }
 
@@ -47,16 +55,47 @@ extension FailoverSteps {
     }
 
     private func takeOver(
-        _ entry: ClusterMachine, generation: UInt64, at pointID: UUID?, commits: Bool, _ access: isolated ReplicaAccess
-    ) async throws -> RecoveryPoint {
+        _ entry: ClusterMachine, generation: UInt64, at pointID: UUID?, _ step: SiteFailoverStep, _ access: isolated ReplicaAccess
+    ) async throws -> Promotion {
         let (disks, point) = try await replicas.prepareForPromotion(to: pointID, access)
-        let keepsPoints = try await replicas.retention(of: disks.entry(), at: point.id, commits: commits).keepsPoints
-        if keepsPoints { try await KeptPoints(disks: disks).preserve() } else { try await disks.revert(to: point) }
+        let retention = try await replicas.retention(of: disks.entry(), at: point.id, commits: step.commit == true)
+        var keepsPoints = false
+        if retention.keepsPoints { keepsPoints = try await preserveIfSpaceAllows(retention, on: disks) }
+        var promotion = Promotion(point: point.summary)
+        if !keepsPoints {
+            let points = try await replicas.storedPoints(of: disks.entry())
+            let lacksSpace = retention.keepsPoints || step.lacksSpace == true
+            try await disks.revert(to: point)
+            if lacksSpace { try await disks.keepDetachedDisks(of: points.last) }
+            promotion.deletedPoints = points.filter { !$0.isPinned && $0.id != point.id }.map(\.summary)
+            promotion.warnings = PointRetention.report(deleting: promotion.deletedPoints, of: entry.name, lacksSpace: lacksSpace)
+        } else if !retention.convertedDisks.isEmpty {
+            promotion.warnings = [
+                "These disks of \(entry.name) are now thin: \(abbreviatedList(retention.convertedDisks.map(\.name))). To make them "
+                    + "thick again, commit the failover, stop the VM and run: apus vm convert-disks \(entry.name) thick"
+            ]
+        }
         access.holdUploads(for: disks.verified)
         try await OwnershipEnforcer(runtime: runtime).commit(
             .failOver(generation: generation, keeping: keepsPoints ? point.id : nil), to: entry)
         if keepsPoints { try await restore(point, of: entry.name, isFirst: true, access) }
-        return point.summary
+        return promotion
+    }
+
+    /// Returns false if a volume lacks the space. Other VMs can have allocated it since the plan.
+    private func preserveIfSpaceAllows(_ retention: PointRetention, on disks: ReplicaDisks) async throws -> Bool {
+        do {
+            try await KeptPoints(disks: disks).preserve(converting: retention.convertedDisks)
+            return true
+        } catch {
+            let cause = translate(error, while: "Keeping the recovery points of \(disks.verified.name)")
+            // Any other failure can be temporary, and must not cost the points.
+            if cause.code == .failed {
+                let free = await SiteFailoverForecast(runtime: runtime).freeVolumeBytes()
+                if retention.neededBytes.contains(where: { free[$0.key, default: .max] < $0.value }) { return false }
+            }
+            throw self.error(cause.code, "\(cause.message)\nTo fail over without the other recovery points, use --commit.")
+        }
     }
 
     private func switchPoint(_ vm: isolated some SiteHandle, to pointID: UUID?) async throws -> RecoveryPoint {

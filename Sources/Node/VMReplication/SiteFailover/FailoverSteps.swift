@@ -21,7 +21,12 @@ struct FailoverSteps: SitePart {
         let vm = try await service.handle(of: entry.name)
         switch step.action {
         case .inspect: return try await inspect(entry, step)
-        case .promote: return try await result(entry.name, promote(vm, to: selectedID(step.point, of: entry), commits: step.commit == true))
+        case .promote:
+            let promotion = try await promote(vm, to: selectedID(step.point, of: entry), step)
+            var promoted = result(entry.name, promotion.point)
+            if !promotion.deletedPoints.isEmpty { promoted.deletedPoints = promotion.deletedPoints.map(\.id) }
+            if !promotion.warnings.isEmpty { promoted.warnings = promotion.warnings }
+            return promoted
         case .commit: try await commit(vm)
         case .start: return try await start(vm, entry, on: step.node)
         case .failBack: return try await SiteFailoverResult(vm: entry.name, node: node, point: failBack(vm).id)

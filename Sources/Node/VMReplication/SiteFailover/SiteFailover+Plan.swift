@@ -57,8 +57,15 @@ extension SiteFailover {
         let vms = (inspection.vms + unstarted).filter { eligible.contains($0.name) }
         let placement = state.replicaPlacement(of: vms, facts: await facts, space: inspection.space)
         let startWarnings = Dictionary(vms.map { ($0.name, state.startWarnings(about: $0, in: placement)) }) { $1 }
+        // The first inspection has assumed that these replicas keep their points.
+        let losing = promotions.filter { placement.losingPoints[$0.name] != nil }
+        let losses = await perform(.inspect, on: losing, point: request.point, commit: true)
         for index in plans.indices {
             let name = plans[index].vm
+            if let shortage = placement.losingPoints[name] {
+                plans[index].warnings?.removeAll { found[name]?.details?.warnings.contains($0) == true }
+                plans[index].warnings? += [shortage] + (losses.first { $0.vm == name }?.details?.warnings ?? [])
+            }
             plans[index].node = placement.nodes[name]
             plans[index].warnings? += warnings[name, default: []] + startWarnings[name, default: []]
             guard let problem = placement.problems[name].map({ "\(name) cannot start: \($0)" }) else { continue }

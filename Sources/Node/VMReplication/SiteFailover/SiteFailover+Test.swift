@@ -29,9 +29,9 @@ extension SiteFailover {
         if let tested = entries.first(where: { TestCopy.copy(of: $0, in: state) != nil })?.name {
             throw error(.refused, "\(tested) already has a test copy. Remove it with: apus replica test \(tested) --stop")
         }
-        let inspection = await inspect(entries, point: point, commit: checksFailover ? nil : true)
+        let inspection = await inspect(entries, point: point)
         let facts = await SiteFailoverForecast(runtime: runtime).nodeFacts(in: state)
-        let placement = state.testPlacement(of: inspection.vms, facts: facts, space: inspection.space, checksFailover: checksFailover)
+        let placement = state.testPlacement(of: inspection.vms, facts: facts, checksFailover: checksFailover)
         let ready = inspection.vms.filter { placement.nodes[$0.name] != nil }
         let names = Dictionary(zip(ready.map(\.name), TestCopy.names(for: ready.map(\.machine.definition), in: state))) { $1 }
         if !ready.isEmpty { try await createNetwork(in: state) }

@@ -37,7 +37,7 @@ extension VMController {
                     .warning)
             }
             let needed = filling.mapValues { ThinRoom.next(after: $0.room, for: $0.disk.byteCount) }
-            guard let machine = try await allocator.change(.extend(machine: name, disks: needed)).machine else { return false }
+            guard let machine = try await extendDisks(by: needed) else { return false }
             try update { $0.machine = machine }
             try await followDefinition()
             if since.full != nil { recordEvent(name, "The disks of \(name) have free space again.") }
@@ -53,6 +53,21 @@ extension VMController {
                 "A thin disk of \(name) cannot grow: \(error) When the disk is full, \(name) pauses, and resumes automatically "
                     + "when space is available. Free up space on the volume, or grow the volume.", .warning)
             return false
+        }
+    }
+
+    /// Whether the guest is paused because a thin disk is full and cannot grow.
+    func isPausedForSpace() async throws -> Bool {
+        guard since.full != nil, let local, await local.state == .ioError else { return false }
+        return try await local.hasFullThinDisk()
+    }
+
+    /// A VM with an uncommitted failover also accepts smaller steps, because it loses its recovery points when a disk cannot grow.
+    private func extendDisks(by sizes: [String: UInt64]) async throws -> VirtualMachine? {
+        do { return try await allocator.change(.extend(machine: name, disks: sizes)).machine } catch {
+            let smaller = sizes.mapValues { ThinRoom.reduced($0) ?? $0 }
+            guard error.code == .failed, smaller != sizes, await logEntry?.uncommittedFailover != nil else { throw error }
+            return try await extendDisks(by: smaller)
         }
     }
 }

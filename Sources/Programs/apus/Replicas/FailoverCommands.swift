@@ -47,7 +47,8 @@ struct FailOverReplicas: RemoteCommand {
             work, use `apus vm migrate`, which loses no data. To complete an interrupted failover, repeat the command.
 
             The other recovery points are kept until `apus replica commit`. Until then, --point restarts the VM from another point. \
-            To keep the points, the failover first copies any thick disks.
+            For that, large thick disks become thin disks, without a copy. If the volume lacks the space for the points, the VM \
+            starts without them, and the command lists them.
 
             EXAMPLES
               apus replica failover --all --plan
@@ -58,7 +59,7 @@ struct FailOverReplicas: RemoteCommand {
     @OptionGroup var selection: VMSelectionOptions
     @Option(help: VMSelectionOptions.pointHelp) var point: String?
     @Flag(help: "Show the data loss, the start order and the nodes, and change nothing.") var plan = false
-    @Flag(help: "Commit at once: delete the other recovery points, and copy no thick disks.") var commit = false
+    @Flag(help: "Commit at once: delete the other recovery points, and keep thick disks thick.") var commit = false
     @Flag(help: "Skip the confirmation prompt.") var yes = false
     @Flag(help: "Fail over although the primary site runs the VM, which it then powers off, or although the VM cannot start yet.")
     var force = false
@@ -208,6 +209,7 @@ extension RemoteCommand {
         let results = try await OrderProgress.showing(progress, farewell: "Stopped waiting. To see the result, run: apus replica list") {
             try await client.call(endpoint, body: request)
         }
+        Console.warn(results.flatMap { $0.warnings ?? [] })
         let lines = results.filter { $0.problem == nil }.map(line)
         if results.isEmpty, let none { return try show(results) { none } }
         if connection.json || !lines.isEmpty { try show(results) { lines.joined(separator: "\n") } }

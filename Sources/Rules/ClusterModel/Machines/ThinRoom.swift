@@ -25,6 +25,9 @@ public enum ThinRoom {
         return wholeMebibytes(room < most ? min(next, most - room) : next)
     }
 
+    /// A smaller step for a volume that lacks the space for `step`; nil if that is the smallest one.
+    public static func reduced(_ step: UInt64) -> UInt64? { step > 64 << 20 ? max(wholeMebibytes(step / 4), 64 << 20) : nil }
+
     /// Up to where a disk is written before it gets more room. nil when it has all that it can need.
     public static func mark(in room: UInt64, for byteCount: UInt64, hasSnapshots: Bool) -> UInt64? {
         hasSnapshots || room < most(for: byteCount) ? room - min(room / 4, 512 << 20) : nil

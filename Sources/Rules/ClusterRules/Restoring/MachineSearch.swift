@@ -134,8 +134,8 @@ struct MachineSearch {
         let others = living.filter { $0.definition.id != id }.flatMap(\.allExtents)
         let isOwn =
             more.allSatisfy { $0.named.extent.disk == own.last?.disk && !others.contains($0.named.extent) }
-            // The disk of another machine begins with an image of its own.
-            && (isThin ? !more.contains(where: \.beginsImage) : !mayHaveNewcomers)
+            // A new image belongs to another VM, or to a thick disk that a site failover has converted.
+            && !more.contains(where: \.beginsImage) && (isThin || !mayHaveNewcomers)
         guard isOwn, let grown = Self.inOrder(more, after: known) else {
             throw .uncertain("either its disk \(disk) has grown since the backup, or another VM has the same name")
         }

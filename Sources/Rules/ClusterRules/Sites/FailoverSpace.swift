@@ -10,21 +10,18 @@ public struct FailoverSpace: Sendable {
     /// Creates a value for a failover that needs no space.
     public init() {}
 
-    func problem(of vm: VMName, in state: ClusterState) -> String? {
+    /// The volume that is too full for the recovery points of a VM; nil if none is known to be.
+    func shortage(of vm: VMName, in state: ClusterState) -> String? {
         for (disk, bytes) in needed[vm, default: [:]].sorted(by: { $0.key < $1.key }) {
             guard let available = free[disk], available < bytes else { continue }
-            // A switch to another point needs the snapshots, even with --commit.
-            let remedy =
-                state.machines[vm]?.canSwitchPoint == true
-                ? "The newest point needs no space." : "A failover with --commit deletes them instead."
             return "Volume \(state.volumes[disk] ?? disk.description) has \(available >> 20) MiB free, but keeping the other recovery "
-                + "points needs \(ReplicaAdmission.wholeMebibytes(bytes) >> 20) MiB. \(remedy)"
+                + "points of \(vm) needs \(ReplicaAdmission.wholeMebibytes(bytes) >> 20) MiB."
         }
         return nil
     }
 
     func assumption(about vm: VMName, in state: ClusterState) -> String? {
-        if let disk = needed[vm]?.keys.filter({ free[$0] == nil }).min() {
+        if state.machines[vm]?.canSwitchPoint == true, let disk = needed[vm]?.keys.filter({ free[$0] == nil }).min() {
             return "The free space of volume \(state.volumes[disk] ?? disk.description) is unknown."
         }
         guard let machine = state.machines[vm]?.machine else { return nil }
@@ -33,12 +30,12 @@ public struct FailoverSpace: Sendable {
                 available < ThinRoom.next(after: 0, for: thin.byteCount)
             else { continue }
             return "Volume \(state.volumes[disk] ?? disk.description) has only \(available >> 20) MiB free, and the guest pauses when its "
-                + "thin disks cannot grow. Free space on the volume. Until the failover is committed, overwritten blocks need space too."
+                + "thin disks cannot grow. Free space on the volume."
         }
         return nil
     }
 
-    /// Reserves the space of a VM that has no ``problem(of:in:)``.
+    /// Reserves the space of a VM that has no ``shortage(of:in:)``.
     mutating func reserve(for vm: VMName) {
         for (disk, bytes) in needed[vm, default: [:]] { free[disk]? -= bytes }
     }

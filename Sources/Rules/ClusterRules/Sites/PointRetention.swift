@@ -1,7 +1,7 @@
 import ClusterModel
 import Foundation
 
-/// Whether a failover keeps the other recovery points of a VM, and what that costs (decision 0072).
+/// Whether a failover keeps the other recovery points of a VM, and what that costs (decisions 0072 and 0093).
 public struct PointRetention: Hashable, Sendable {
     /// The content of a replica's journal.
     public struct Journal: Sendable {
@@ -11,6 +11,8 @@ public struct PointRetention: Hashable, Sendable {
         public var dependentPoints: Set<UUID>
         /// The pinned points among them.
         public var uncopiedPinnedPoints: Set<UUID> = []
+        /// The detached disks that no point has.
+        public var unrelatedDisks: Set<String> = []
         /// An upper limit of the differences between the points.
         public var usedBytes: UInt64
 
@@ -22,6 +24,8 @@ public struct PointRetention: Hashable, Sendable {
 
     /// Whether the VM has an ``UncommittedFailover`` afterward.
     public private(set) var keepsPoints = false
+    /// The thick disks that get an ``InPlaceConversion``.
+    public private(set) var convertedDisks: [VMDisk] = []
     /// An upper limit of the space that the VM needs to start, by volume.
     public private(set) var neededBytes: [DiskID: UInt64] = [:]
     /// What the failover deletes, keeps and copies.
@@ -33,24 +37,25 @@ public struct PointRetention: Hashable, Sendable {
         let hasOthers = journal.dependentPoints.contains { $0 != point }
         let isSupported = state.hasLevel(ClusterState.recoveryLevel)
         keepsPoints = !commits && (vm.canSwitchPoint || hasOthers && isSupported)
-        let thin = machine.storedDisks.filter { $0.isThin == true }
         if vm.canSwitchPoint ? vm.needsRestore(of: point) : keepsPoints {
-            let copiedBytes = machine.storedDisks.filter { $0.isThin != true }.reduce(0) { $0 + $1.byteCount }
-            if point != journal.newest { for disk in thin { reserve(min(journal.usedBytes, disk.byteCount), for: disk.name, of: machine) } }
+            let disks = machine.storedDisks.filter { !journal.unrelatedDisks.contains($0.name) }
+            if !vm.canSwitchPoint { convertedDisks = disks.filter(InPlaceConversion.applies) }
+            let copied = disks.filter { $0.isThin != true && !convertedDisks.contains($0) }
+            let copiedBytes = copied.reduce(0) { $0 + $1.byteCount }
+            for disk in disks where point != journal.newest && !copied.contains(disk) {
+                reserve(min(journal.usedBytes, disk.byteCount), for: disk.name, of: machine)
+            }
             if vm.canSwitchPoint {
                 warnings.append("\(name) is powered off, and loses all writes and hardware changes since its failover.")
                 if copiedBytes > 0 { warnings.append("\(name) starts after \(Self.text(copiedBytes)) of thick disks are rewritten.") }
             } else {
                 reserveCopy(of: copiedBytes + (machine.firmwareVariables?.byteCount ?? 0), besides: journal.usedBytes, in: machine)
-                if copiedBytes > 0 {
-                    warnings.append(
-                        "\(name) starts after up to \(Self.text(copiedBytes)) of thick disks are copied for its recovery points. "
-                            + "To skip the copy and delete the points, use --commit.")
-                }
+                planConversion(of: machine)
             }
         }
         if keepsPoints {
-            warnings.append("The recovery points stay available and use volume space until you run: apus replica commit")
+            warnings.append(
+                "The recovery points use volume space until you run `apus replica commit`. Apus deletes them if a guest needs that space.")
             return
         }
         if hasOthers {
@@ -64,17 +69,28 @@ public struct PointRetention: Hashable, Sendable {
         }
     }
 
-    /// Predicts the failover of a replica to its newest point from the configuration alone. It assumes that the journal is full.
-    init(forecasting vm: ClusterMachine, in state: ClusterState) {
-        // Any two different IDs can stand for the newest point and an hourly one.
-        let newest = vm.machine.definition.id
-        let hourly = vm.replication.flatMap { $0.settings.keepHours > 0 ? [$0.site] : nil } ?? []
-        let journal = Journal(newest: newest, dependentPoints: Set(hourly), usedBytes: vm.machine.room(of: VirtualMachine.journalName))
-        self.init(of: vm, to: newest, journal: journal, commits: false, in: state)
+    /// The message about recovery points that were deleted; empty if there are none.
+    ///
+    /// - Parameter lacksSpace: Whether a full volume was the cause.
+    public static func report(deleting points: [RecoveryPoint], of vm: VMName, lacksSpace: Bool) -> [String] {
+        guard !points.isEmpty else { return [] }
+        let names = points.map { "\($0.id.uuidString.prefix(8).lowercased()) (\($0.capturedAt.formatted(.iso8601)))" }
+        let cause = lacksSpace ? ", because the volume has no space to keep them" : ""
+        return ["These recovery points of \(vm) were deleted\(cause): \(abbreviatedList(names, showing: 10))."]
     }
 
     /// An upper limit of the tables that a snapshot adds to a thin disk. A replica keeps this much of its allocation unused.
     public static func snapshotBytes(of disk: VMDisk) -> UInt64 { (2 << 20) + disk.byteCount >> 25 }
+
+    private mutating func planConversion(of machine: VirtualMachine) {
+        guard !convertedDisks.isEmpty else { return }
+        for disk in convertedDisks {
+            reserve(InPlaceConversion.metadataBytes(of: disk) + InPlaceConversion.headroomBytes, for: disk.name, of: machine)
+        }
+        warnings.append(
+            "To keep the recovery points without a copy, these thick disks of \(machine.name) become thin disks with all their space "
+                + "allocated: \(abbreviatedList(convertedDisks.map(\.name))). To keep them thick and delete the points, use --commit.")
+    }
 
     /// Reserves the journal's growth for blocks and their maps.
     private mutating func reserveCopy(of bytes: UInt64, besides usedBytes: UInt64, in machine: VirtualMachine) {

@@ -7,8 +7,10 @@ public struct ReplicaPlacement: Hashable, Sendable {
     public internal(set) var nodes: [VMName: NodeName] = [:]
     /// Why each of the other VMs cannot start.
     public internal(set) var problems: [VMName: String] = [:]
-    /// The VMs in ``problems`` that lack volume space, so that their promotion would fail too.
+    /// The VMs in ``problems`` that lack the volume space to switch to another recovery point.
     public internal(set) var lackingSpace: Set<VMName> = []
+    /// The replicas that fail over without their other recovery points, each with the volume that is too full to keep them.
+    public internal(set) var losingPoints: [VMName: String] = [:]
     /// The unknown fact that the start of a VM in ``nodes`` depends on. It never blocks a failover.
     public internal(set) var assumptions: [VMName: String] = [:]
     /// The test copies that must be powered off first, sorted by name.
@@ -54,11 +56,11 @@ extension ClusterState {
     ///
     /// - Parameter checksFailover: Whether a replica that could not start in a real failover fails the test too.
     public func testPlacement(
-        of replicas: [ClusterMachine], facts: [NodeID: NodeFacts], space: FailoverSpace = FailoverSpace(), checksFailover: Bool
+        of replicas: [ClusterMachine], facts: [NodeID: NodeFacts], checksFailover: Bool
     ) -> ReplicaPlacement {
         let blocked =
             checksFailover
-            ? replicaPlacement(of: replicas.filter { $0.replication?.role == .replica }, facts: facts, space: space).problems : [:]
+            ? replicaPlacement(of: replicas.filter { $0.replication?.role == .replica }, facts: facts).problems : [:]
         let used = machines.values.filter { $0.replication?.role == .test }.compactMap { $0.policy?.possibleOwners.first }.min()
         let copies = inOrderOfImportance(replicas.filter { blocked[$0.name] == nil }.map(\.afterFailover)).map { replica in
             var copy = replica
@@ -88,7 +90,6 @@ extension ClusterState {
         for vms in Dictionary(grouping: replicas, by: { $0.replication?.site }).values {
             var space = FailoverSpace()
             space.free = freeBytes
-            for vm in vms { space.needed[vm.name] = PointRetention(forecasting: vm, in: self).neededBytes }
             let placement = replicaPlacement(of: vms, facts: facts, space: space)
             for vm in vms {
                 var status = ProtectionStatus(.protected, destination: placement.nodes[vm.name])

@@ -1,0 +1,80 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import LabTesting
+import NodeClient
+import Testing
+
+@testable import ClusterTesting
+
+/// A failover of thick disks on a volume that has no space for a second copy.
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .timeLimit(.minutes(20)))
+struct SiteSpaceTests {
+    private static let diskBytes: UInt64 = 400 << 20
+
+    @Test("The points of a thick disk are kept without a copy, until the guest needs their space")
+    func keptWithoutCopy() async throws {
+        try await TwoSites.run { sites in
+            let dr = sites.dr
+            let guest = try await sites.guest(1, type: .linux) { $0.disks.append(VMDisk(name: "big", byteCount: Self.diskBytes)) }
+            try await guest.run("echo old | dd of=/dev/vdc bs=1M seek=399 conv=fsync", at: sites.hq)
+            try await guest.replicate(every: "1h")
+            try await guest.run("echo new | dd of=/dev/vdc bs=1M seek=399 conv=fsync", at: sites.hq)
+            let points = try await loseFirstSite(of: guest, leaving: 310 << 20)
+
+            #expect(try await dr.apus("replica failover --all --yes").contains("become thin"))
+            try await expect("new", in: guest)
+            #expect(try await guest.points(at: dr).map(\.id) == points)
+            try await guest.run("echo bad | dd of=/dev/vdc bs=1M seek=399 conv=fsync", at: dr)
+            try await dr.apus("replica failover web1 --point \(points[0]) --yes")
+            try await expect("old", in: guest)
+
+            try await guest.run("dd if=/dev/zero of=/dev/vdc bs=1M count=399 oflag=direct conv=fsync", at: dr)
+            try await expect("old", in: guest)
+            #expect(try await eventually(within: 60) { try await dr.apus("events").contains("committed automatically") })
+            #expect(try await dr.status(of: guest.name)?.uncommittedFailover == nil)
+        }
+    }
+
+    @Test("On a full volume, the VM starts on its thick disks, and the failover reports the deleted points")
+    func fullVolume() async throws {
+        try await TwoSites.run { sites in
+            let guest = try await sites.guest(1, starts: false) {
+                ($0.firmware, $0.disks) = (.bios, [VMDisk(name: "root", byteCount: Self.diskBytes)])
+            }
+            try await guest.replicate(every: "1h")
+            try await sites.hq.apus("vm set web1 disk.later=8MiB")
+            let points = try await loseFirstSite(of: guest, leaving: 8 << 20)
+
+            #expect(try await sites.dr.apus("replica failover --all --plan").contains("deletes the other recovery points"))
+            let results: [SiteFailoverResult] = try await sites.dr.json("replica failover web1 --point \(points[0]) --yes")
+            #expect(results.map(\.deletedPoints) == [Array(points.dropFirst())])
+            #expect(try await sites.dr.apus("events").contains("has no space to keep them"))
+            #expect(try await eventually(within: 90) { try await sites.dr.status(of: guest.name)?.machine.hasJournal == nil })
+            let status = try #require(try await sites.dr.status(of: guest.name))
+            #expect(status.state == .running && status.machine.definition.disks.map(\.isThin) == [nil])
+            #expect(status.machine.detached?.map(\.name) == ["later"], "Only a commit that was requested deletes a detached disk.")
+        }
+    }
+
+    /// Creates a second point, fills the volume at `dr`, and powers `hq` off. Returns the points, oldest first.
+    private func loseFirstSite(of guest: SiteGuest, leaving freeBytes: UInt64) async throws -> [UUID] {
+        let (hq, dr) = (guest.sites.hq, guest.sites.dr)
+        try await hq.apus("replica sync web1")
+        try await hq.powerOff()
+        let free = try #require(try await dr.client().disks().compactMap(\.freeByteCount).first)
+        let filler = VMDefinition(
+            name: VMName(unchecked: "filler"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
+            firmware: .bios, disks: [VMDisk(name: "root", byteCount: ((free - freeBytes) >> 20) << 20)], interfaces: [])
+        _ = try await dr.client().createMachine(CreateMachineRequest(definition: filler))
+        let points = try await guest.points(at: dr).map(\.id)
+        try #require(points.count > 1)
+        return points
+    }
+
+    private func expect(_ word: String, in guest: SiteGuest) async throws {
+        try await guest.waitForWrites(at: guest.sites.dr)
+        try await guest.run("[ $(dd if=/dev/vdc bs=1M skip=399 count=1 iflag=direct | head -c 3) = \(word) ]", at: guest.sites.dr)
+    }
+}
