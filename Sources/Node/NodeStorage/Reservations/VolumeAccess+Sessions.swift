@@ -82,7 +82,7 @@ extension VolumeAccess {
                         var target = own
                         target.initiator = port.initiator
                         do throws(ISCSIError) {
-                            try await ISCSISession.open(target, identity: identity).close()
+                            try await ISCSISession.closeSession(to: target, identity: identity)
                             logger.notice(
                                 "closed an iSCSI session of a failed node", metadata: ["node": "\(node)", "portal": "\(own.portal)"])
                         } catch {
