@@ -52,6 +52,11 @@ extension NodeComponent {
         environment.pendingEvents.add(ReconciliationFinding(machine: machine, problem: problem, sentence: sentence, severity: severity))
     }
 
+    /// Queues a warning about a condition that the caller may observe again and again. See ``ConditionFilter``.
+    package nonisolated func recordCondition(_ machine: VMName, _ sentence: String) {
+        if environment.pendingEvents.admit(sentence, about: machine) { recordEvent(machine, sentence, .warning) }
+    }
+
     /// For everything that starts, moves or changes something.
     ///
     /// Waits a moment where the answer is about to be yes: a cluster that was just formed, or a node that came or went.

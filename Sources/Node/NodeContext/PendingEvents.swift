@@ -5,6 +5,16 @@ import Synchronization
 /// Events about local VMs that are not in the cluster's log yet.
 package final class PendingEvents: Sendable {
     private let findings = Mutex<[ReconciliationFinding]>([])
+    private let conditions = Mutex(ConditionFilter())
+
+    /// Notes an observation of a condition, and returns whether it needs an event.
+    func admit(_ sentence: String, about vm: VMName) -> Bool {
+        let (condition, now) = (ConditionFilter.Condition(vm.rawValue, detail: sentence), SystemClock().now)
+        return conditions.withLock { filter in
+            defer { filter.markReported(condition, at: now) }
+            return filter.isNew(condition, at: now)
+        }
+    }
 
     func add(_ finding: ReconciliationFinding) {
         // Whoever is without quorum for a week has not more to tell than the history holds.

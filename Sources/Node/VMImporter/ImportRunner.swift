@@ -191,7 +191,7 @@ actor ImportRunner: NodeComponent {
             return .zero
         }
         problem = reason
-        if failures == 5 { recordEvent(name, "The import of \(name) is interrupted and will be retried. \(reason)", .warning) }
+        if failures == 5 { recordCondition(name, "The import of \(name) is interrupted and will be retried. \(reason)") }
         job.report(JobProgress(step: "Waiting to retry"))
         return ImportLife.retryDelay(after: failures)
     }

@@ -9,7 +9,6 @@ import VMRuntime
 /// Runs ``AutomaticBalancing`` on the leader: it measures the nodes and starts one migration at a time.
 package actor LoadBalancer {
     private static let sampleInterval = Duration.seconds(10)
-    private static let warningInterval = Duration.seconds(86_400)
 
     private let log: any LeaderLog
     private let machines: MachineService
@@ -17,8 +16,8 @@ package actor LoadBalancer {
     private let logger: Logger
     private let clock = SystemClock()
     private var rule = AutomaticBalancing()
-    /// When each node was last reported as overloaded without a remedy.
-    private var warnedAt: [NodeID: Duration] = [:]
+    /// An overload that returns every day is one condition.
+    private var conditions = ConditionFilter(quietPeriod: .seconds(86_400))
 
     /// - Parameter loads: Returns the current load of the nodes that respond.
     package init(log: any LeaderLog, machines: MachineService, logger: Logger, loads: @escaping @Sendable () async throws -> [NodeLoad]) {
@@ -30,9 +29,11 @@ package actor LoadBalancer {
 
     /// Runs until it is canceled.
     package func run() async {
+        conditions.beginTakeover(at: clock.now)
         while await clock.sleep(about: Self.sampleInterval) {
             guard let state = await log.stateToLead(), state.allowsBalancing, let settings = state.balancing else {
                 rule = AutomaticBalancing()
+                conditions.beginTakeover(at: clock.now)
                 continue
             }
             do { try await balance(state, settings) } catch {
@@ -59,6 +60,9 @@ package actor LoadBalancer {
         let outcome = await log.submit(.recordBalancing(move: move))
         guard case .applied = outcome else { throw APIError(.refused, "The migration of \(move.machine) was not recorded: \(outcome)") }
         do { _ = try await machines.startMigration(Self.request(for: move)) } catch {
+            let failure = ConditionFilter.Condition(move.machine.rawValue, detail: error.message)
+            guard conditions.isNew(failure, at: clock.now) else { return }
+            conditions.markReported(failure, at: clock.now)
             machines.recordEvent(move.machine, "Automatic balancing failed to migrate \(move.machine). \(error.message)", .warning)
         }
     }
@@ -92,13 +96,14 @@ package actor LoadBalancer {
     }
 
     private func reportOverload(in state: ClusterState) async {
-        for node in rule.overloadedNodes where warnedAt[node].map({ clock.now - $0 > Self.warningInterval }) ?? true {
+        for node in rule.overloadedNodes {
             let note = EventNote(
                 node: node, severity: .warning,
                 cause:
                     "The other nodes lack capacity, or the VMs are restricted by a policy, were migrated recently or change memory too fast.",
                 sentence: "\(state.name(of: node)) is overloaded, and automatic balancing cannot migrate any of its VMs.")
-            if case .applied = await log.submit(.noteEvent(note: note)) { warnedAt[node] = clock.now }
+            guard conditions.isNew(note, in: state, at: clock.now), await log.submit(.noteEvent(note: note)) == .applied else { continue }
+            conditions.markReported(note, in: state, at: clock.now)
         }
     }
 }

@@ -43,7 +43,7 @@ extension BackupCatalog {
         let ids = state.machineIDs(named: name).union(id.map { [$0] } ?? [])
         let own = all.filter { $0.backup.machine == name || ids.contains($0.backup.machineID) }
         if own.isEmpty, let problem = problems.first { throw problem }
-        for problem in problems { recordEvent(name, "Newer backups of \(name) may be missing from the list. \(problem.message)", .warning) }
+        for problem in problems { recordCondition(name, "Newer backups of \(name) may be missing from the list. \(problem.message)") }
         var truncated: Set<String> = []
         for same in Dictionary(grouping: own, by: \.repository.location).values {
             truncated.formUnion(await truncatedBackups(among: same.map(\.backup), in: same[0].repository))

@@ -9,6 +9,9 @@ package actor VolumeMonitor: NodeComponent {
     package nonisolated let environment: NodeEnvironment
     private let storage: StorageAccess
     private var found: [DiskID: [VolumeWarning]] = [:]
+    /// Every node tracks the warnings, so that a new coordinator does not repeat them.
+    private var conditions = ConditionFilter()
+    private let clock = SystemClock()
     /// When the volumes were last read, and the log index at that time.
     private var lastCheck: (time: ContinuousClock.Instant, index: UInt64)?
 
@@ -22,6 +25,7 @@ package actor VolumeMonitor: NodeComponent {
 
     /// Runs until it is cancelled. It checks once a minute, and after a configuration change while there are warnings.
     package func run() async {
+        conditions.beginTakeover(at: clock.now)
         while await pause(about: .seconds(5)) {
             guard gate.mayStart, let state = await registry.state else { continue }
             if let lastCheck, ContinuousClock.now - lastCheck.time < .seconds(60), warnings.isEmpty || lastCheck.index == state.appliedIndex
@@ -40,9 +44,11 @@ package actor VolumeMonitor: NodeComponent {
 
     private func check(_ disk: DiskID, in state: ClusterState) async throws {
         let warnings = VolumeWarning.all(for: state.annotated(try await storage.currentStatus(of: disk)))
-        for warning in warnings where peers.isCoordinator && found[disk]?.contains(warning) != true {
+        for warning in warnings {
             let note = EventNote(node: nil, severity: .warning, cause: nil, sentence: warning.description)
-            try await registry.settle(.noteEvent(note: note), requestedBy: nil) { _ in true }
+            guard conditions.isNew(note, in: state, at: clock.now) else { continue }
+            if peers.isCoordinator { try await registry.settle(.noteEvent(note: note), requestedBy: nil) { _ in true } }
+            conditions.markReported(note, in: state, at: clock.now)
         }
         found[disk] = warnings
     }

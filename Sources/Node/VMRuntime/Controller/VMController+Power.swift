@@ -117,7 +117,7 @@ extension VMController {
             since.drainSave = nil
         } catch {
             since.drainSave = .failed(at: clock.now)
-            recordEvent(name, "\(name) could not be saved for the drain of \(node), so it is shut down. \(error.message)", .warning)
+            recordCondition(name, "\(name) could not be saved for the drain of \(node), so it is shut down. \(error.message)")
             guard await logEntry?.isPaused == true else { return }
             do { try await GuestControl.run(self, .resume) } catch { log("failed to resume a guest for its shutdown", error) }
         }

@@ -31,7 +31,7 @@ extension VMController {
         case .start(let warnings):
             endDependencyWait()
             dependencyWait = wait
-            for warning in warnings { recordEvent(name, warning, .warning) }
+            for warning in warnings { recordCondition(name, warning) }
             return false
         }
     }

@@ -95,11 +95,10 @@ struct QEMULauncher: VMLauncher, NodeComponent {
             warn("failed to apply the anti-spoofing filter of a VM", machine, error)
             guard await filters.isNews(error) else { return }
             let name = machine.name
-            recordEvent(
+            recordCondition(
                 name,
                 "Anti-spoofing filters are not active on \(node), so \(name) and other VMs there can send from any address "
-                    + "and without rate limits: \(error)",
-                .warning)
+                    + "and without rate limits: \(error)")
         }
     }
 

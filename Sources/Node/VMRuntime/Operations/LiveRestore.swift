@@ -106,10 +106,9 @@ enum LiveRestore {
     static func noteRestoring(_ vm: isolated some VMHandle, _ error: any Error) {
         let problem = "\(error)"
         if vm.copies.restoring.problem == nil, vm.local != nil {
-            vm.recordEvent(
+            vm.recordCondition(
                 vm.name,
-                "The disk restore of \(vm.name) has stalled. The guest waits whenever it needs data that is not restored yet. \(problem)",
-                .warning)
+                "The disk restore of \(vm.name) has stalled. The guest waits whenever it needs data that is not restored yet. \(problem)")
         }
         (vm.copies.restoring.problem, vm.copies.restoring.nextTry) = (problem, .now + .seconds(5))
     }

@@ -34,10 +34,10 @@ enum MigrationDiskGrowth {
                     vm.logger.info("thin disks grown for a migration", metadata: ["vm": "\(vm.name)", "bytes": "\(needed)"])
                 }
             } catch  where !Task.isCancelled {
-                vm.recordEvent(
+                vm.recordCondition(
                     vm.name,
                     "The thin disks of \(vm.name) could not be grown before its migration: \(error) If one fills up, \(vm.name) pauses until "
-                        + "the migration ends.", .warning)
+                        + "the migration ends.")
             } catch { throw vm.translate(error, while: "Growing the thin disks of \(vm.name)") }
             let disks = vm.stored.machine.definition.disks.map(\.name)
             guard disks.map(local.machine.room(of:)) != disks.map(vm.stored.machine.room(of:)) else { return }

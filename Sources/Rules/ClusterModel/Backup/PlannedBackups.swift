@@ -21,6 +21,8 @@ public struct BackupPlanRecord: Hashable, Sendable, Codable {
     public var run: BackupRun?
     /// Of the cluster's configuration, which each run ends with; nil before the first one.
     public var configuration: BackupRecord?
+    /// Why the last completed run could not remove expired backups; nil if it could. From level 22 on.
+    public var pruneProblem: String?
     /// The other owners whose backups the plan prunes: cluster IDs, and ``unknownOwner``. nil for a plan from before level 11.
     public var adoptedOwners: [String]?
     /// The owner of backups that were made before backups named their cluster.

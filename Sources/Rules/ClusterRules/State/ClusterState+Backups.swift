@@ -28,7 +28,9 @@ extension ClusterState {
         case .recordConfiguration(let name, let problem):
             let former = try backupPlan(name).configuration
             backups?.plans[name]?.configuration = BackupRecord(madeAt: problem == nil ? place.time : former?.madeAt, problem: problem)
-            if let problem { recordEvent(.configurationBackupFailed, .warning, with: ["plan": name.rawValue], reason: problem, at: place) }
+            if let problem, !persists(problem, since: former?.problem, in: backups?.plans[name]?.run) {
+                recordEvent(.configurationBackupFailed, .warning, with: ["plan": name.rawValue], reason: problem, at: place)
+            }
         case .recordVerification(let name, let machine, let problem): try recordVerification(of: machine, by: name, problem, at: place)
         case .endRestore(let name, let origin):
             let inLog = try machine(name)
@@ -107,13 +109,13 @@ extension ClusterState {
             guard hasLevel(Self.protectionLevel), let run = record.run, run.left.contains(machine) else { return true }
             return history.count { $0.code == code.rawValue && $0.time >= run.beganAt && $0.fields?["plan"] == name.rawValue } < 5
         }
-        if let problem, isBelowLimit(.backupFailed) {
+        if let problem, !persists(problem, since: former?.problem, in: record.run), isBelowLimit(.backupFailed) {
             recordEvent(.backupFailed, .warning, node: inLog.owner, vm: machine, with: ["plan": name.rawValue], reason: problem, at: place)
         } else if problem == nil, former?.problem != nil, isBelowLimit(.backupRecovered) {
             recordEvent(.backupRecovered, node: inLog.owner, vm: machine, with: ["plan": name.rawValue], at: place)
         }
         // Once, and not every night.
-        if let unfrozen, unfrozen != former?.unfrozen {
+        if let unfrozen, unfrozen != former?.unfrozen, !persists(unfrozen, since: former?.unfrozen) {
             recordEvent(.backupNotFrozen, node: inLog.owner, vm: machine, reason: unfrozen, at: place)
         }
     }
@@ -124,6 +126,7 @@ extension ClusterState {
         let inLog = try self.machine(machine)
         guard inLog.backups?[name]?.madeAt != nil else { throw .invalidSetting("Backup plan \(name) has no backup of \(machine).") }
         machines[machine]?.backups?[name]?.verification = .init(at: place.time, problem: problem)
+        if let problem, persists(problem, since: inLog.backups?[name]?.verification?.problem) { return }
         recordEvent(
             problem == nil ? .backupVerified : .backupNotVerified, problem == nil ? .information : .warning, node: inLog.owner, vm: machine,
             with: ["plan": name.rawValue], reason: problem, at: place)
@@ -140,7 +143,15 @@ extension ClusterState {
         recordEvent(
             .backupRunFinished, run.failed.isEmpty ? .information : .warning,
             with: ["plan": name.rawValue, "count": String(run.doneCount), "failed": failed], at: place)
-        if let problem { recordEvent(.backupPruneFailed, .warning, with: ["plan": name.rawValue], reason: problem, at: place) }
+        if let problem, !persists(problem, since: backups?.plans[name]?.pruneProblem, in: run) {
+            recordEvent(.backupPruneFailed, .warning, with: ["plan": name.rawValue], reason: problem, at: place)
+        }
+        if hasLevel(Self.outcomeLevel) { backups?.plans[name]?.pruneProblem = problem }
+    }
+
+    /// Whether a problem is the condition that the previous attempt has reported. A run that a user has requested reports all problems.
+    func persists(_ problem: String?, since previous: String?, in run: BackupRun? = nil) -> Bool {
+        hasLevel(Self.outcomeLevel) && run?.requestedBy == nil && ConditionKey.matches(problem, previous)
     }
 
     private mutating func recordEndOfBackups(by former: BackupPlan, at place: CommandPlace) {

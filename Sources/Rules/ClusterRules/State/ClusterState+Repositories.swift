@@ -37,7 +37,8 @@ extension ClusterState {
         try requireRepository(at: location)
         var record = backups?.repositories?[location] ?? BackupRepository(id: nil)
         if let findings = LegacyEventText.findings(of: check) {
-            if findings != record.check.flatMap(LegacyEventText.findings) {
+            let isKnown = record.check.map { !$0.hasPassed && $0.damaged == check.damaged && persists(check.problem, since: $0.problem) }
+            if findings != record.check.flatMap(LegacyEventText.findings), isKnown != true {
                 let reason = hasLevel(Self.eventCodeLevel) ? check.problem : findings
                 recordEvent(.repositoryCheckFailed, .warning, with: check.eventFields(repository: location), reason: reason, at: place)
             }
