@@ -128,9 +128,16 @@ struct FailoverCoordinatorTests {
     func stranded() async throws {
         await hosts.set { $0.withoutMemory = [n1.name, n2.name] }
         try await loseNode()
-        await failOver(rounds: 5)
+        for free in 0..<5 {
+            await hosts.set { $0.remainingMiB = free }
+            await failOver()
+        }
+        let nextLeader = FailoverCoordinator(
+            node: n2.name, log: log, changes: Inbox(), nodes: hosts, devices: hosts, heartbeats: hosts, clock: clock, logger: silentLogger)
+        await nextLeader.runOneRound()
         #expect(await owner == n3.id)
         #expect(await log.notes.count == 1)
+        #expect(await log.state.machines[web]?.problem?.contains("but the VM needs 512 MiB") == true)
         await hosts.set { $0.withoutMemory = [n1.name] }
         await failOver()
         #expect(await owner == n2.id)
@@ -154,7 +161,42 @@ struct FailoverCoordinatorTests {
         #expect(await log.state.nodes[n2.id]?.state == .up)
     }
 
+    @Test(
+        "a released VM with writes in flight moves only after its node has lost the volume and its registration",
+        arguments: [(true, true), (true, false), (false, true)])
+    func unsettledWrites(hasLostVolume: Bool, canFence: Bool) async throws {
+        await hosts.set { ($0.withoutStorage, $0.arrayRefusesToFence) = (hasLostVolume ? [n3.name] : [], !canFence) }
+        let failure = StartChange.failed(reason: "No disk.", release: PendingStart.Release(unsettledDisks: [volume]))
+        try await log.commit(.raiseLevel(level: ClusterState.outcomeLevel), .changeStart(machine: web, epoch: 1, change: failure))
+        await coordinator.reassignReleasedVMs()
+        let moves = hasLostVolume && canFence
+        #expect(await hosts.actions == (moves ? [.removeRegistration(of: n3.id, by: n1.name)] : []))
+        #expect(await (owner != n3.id) == moves)
+        #expect(await log.state.machines[web]?.pendingStart?.release == nil)
+    }
+
     // MARK: Maintenance
+
+    @Test("a drain that waits for memory has one event, and a repeated drain has its own")
+    func drainWithoutMemory() async throws {
+        for request in 1...2 {
+            try await log.commit(.pauseNode(node: n3.id, drain: true, reason: "Maintenance."))
+            for free in 0..<5 {
+                await hosts.set { ($0.withoutMemory, $0.remainingMiB) = ([n1.name, n2.name], free) }
+                await maintain()
+            }
+            #expect(await log.notes.count == request)
+        }
+    }
+
+    @Test("an update stops before a drain that can never complete")
+    func updateWithPinnedVM() async throws {
+        try await log.commit(.setPolicy(machine: web, policy: MachinePolicy(possibleOwners: [n3.name])))
+        try await beginUpdate()
+        await maintain()
+        #expect(await log.state.update?.problem?.contains("n3 is the only possible owner of web.") == true)
+        #expect(await log.state.nodes[n3.id]?.service == .active)
+    }
 
     @Test("a drain migrates live, waits for the migration, retries live, and ends when the node is empty")
     func drain() async throws {

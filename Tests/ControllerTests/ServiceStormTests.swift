@@ -14,10 +14,65 @@ struct ServiceStormTests {
 
     @Test("random faults violate no invariant", arguments: seeds)
     func randomFaults(seed: UInt64) async throws {
-        let site = try await ServiceStorm.run(nodes: seed.isMultiple(of: 2) ? 3 : 5, seed: seed) { storm in
+        // Some clusters are in the middle of an update.
+        let level = ClusterState.outcomeLevel - (seed % 4 == 3 ? 1 : 0)
+        let site = try await ServiceStorm.run(nodes: seed.isMultiple(of: 2) ? 3 : 5, seed: seed, level: level) { storm in
             for _ in 0..<3 { try await storm.runRandomOutage() }
         }
         #expect(site.violation == nil, "APUS_SEED=\(seed)\n\(site.trace.joined(separator: "\n"))")
+    }
+
+    private let vm3 = VMName(unchecked: "vm3")
+
+    @Test(
+        "a failover ends on the only node that can start the VM", arguments: [(n1, StormNode.Fault.startFailure), (n2, .sanLoss)])
+    func oneWorkingNode(working: TestNode, fault: StormNode.Fault) async throws {
+        let site = try await ServiceStorm.run(nodes: 5) { storm in
+            // Only a node without VMs loses the SAN. The empty nodes have the most free memory, so they are tried first.
+            try await storm.inject(fault, on: TestNode(5))
+            try await storm.inject(.startFailure, on: TestNode(4))
+            for node in [n1, n2] where node != working { try await storm.inject(.startFailure, on: node) }
+            try await storm.inject(.powerLoss, on: n3)
+            try await storm.awaitRecovery(within: .seconds(40))
+        }
+        let trace = site.trace.joined(separator: "\n")
+        #expect(site.violation == nil, "\(trace)")
+        let events = site.state.history.filter { $0.machine == vm3 }
+        #expect(events.filter { $0.kind == .machineMoved }.map(\.sentence) == ["vm3 failed over from n3 to \(working.name)."], "\(trace)")
+        #expect(events.contains { $0.code == EventCode.vmStartFailed.rawValue && $0.node == TestNode(5).id }, "\(trace)")
+        #expect(!events.contains { $0.severity == .error }, "\(trace)")
+    }
+
+    @Test("a VM that no node can start causes one error, and starts when either node is repaired", arguments: [n1, n2])
+    func noWorkingNode(repaired: TestNode) async throws {
+        let site = try await ServiceStorm.run { storm in
+            for node in [n1, n2] { try await storm.inject(.startFailure, on: node) }
+            try await storm.inject(.powerLoss, on: n3)
+            try await storm.wait(steps: 100)
+            let before = storm.site.current.state
+            try await storm.wait(steps: 160)
+            let after = storm.site.current.state
+            #expect(after.history.filter { $0.id > before.lastEventID }.map(\.sentence) == [])
+            #expect(try #require(after.machines[vm3]).epoch > #require(before.machines[vm3]).epoch)
+            #expect(after.machines[vm3]?.pendingStart?.problem?.contains("without a bridge") == true)
+            try await storm.repair(repaired)
+            try await storm.awaitRecovery(within: .seconds(40))
+        }
+        #expect(site.violation == nil, "\(site.trace.joined(separator: "\n"))")
+        let codes: [EventCode] = [.vmCreated, .vmStarted, .vmNote, .vmFailoverStarted, .vmStartFailed, .vmStartBlocked, .vmFailedOver]
+        #expect(
+            site.state.history.filter { $0.machine == vm3 }.map(\.code) == codes.map(\.rawValue), "\(site.state.history.map(\.sentence))")
+        #expect(site.state.machines[vm3]?.owner == repaired.id)
+    }
+
+    @Test("a VM that crashes on a node without storage starts elsewhere, after that node's registration was removed")
+    func crashWithoutStorage() async throws {
+        let site = try await ServiceStorm.run { storm in
+            for fault in [StormNode.Fault.sanLoss, .qemuCrash] { try await storm.inject(fault, on: n3) }
+            try await storm.awaitRecovery(within: .seconds(40))
+        }
+        #expect(site.violation == nil, "\(site.trace.joined(separator: "\n"))")
+        #expect(site.state.machines[vm3]?.owner != n3.id && !site[n3.id].isRegistered)
     }
 
     /// Faults of n3, and a defect that turns them into a violation.

@@ -233,6 +233,8 @@ struct VMControllerTests {
     func reassignedDuringStart() async throws {
         try await withController { rig in
             await rig.node.setDuringLaunch { try await rig.assign(to: n2) }
+            await rig.controller.reconcile()
+            #expect(await rig.controller.status.note?.contains("was reassigned to n2 while it was starting") == true)
             await rig.reconcile()
             let qemu = try #require(await rig.node.launched.first)
             #expect(qemu.resumeCount == 0 && qemu.process.hasEnded)

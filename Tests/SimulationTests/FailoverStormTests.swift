@@ -29,6 +29,20 @@ struct FailoverStormTests {
         #expect(isFound)
     }
 
+    @Test("With starts that fail on some nodes, each VM has one writer and finds the node that works", arguments: UInt64(0)..<30)
+    func failingStarts(seed: UInt64) {
+        #expect(FailoverStorm.run(seed: seed, steps: 3_000, variant: .failingStarts).violations == [])
+    }
+
+    @Test("The storm finds a node that starts a VM while its release is on the way to the log")
+    func findsStartAfterRelease() {
+        let isFound = (UInt64(0)..<100).contains { seed in
+            FailoverStorm.run(seed: seed, steps: 3_000, variant: .startAfterRelease).violations
+                .contains { $0.contains("two guests") || $0.contains("can write to its disk") }
+        }
+        #expect(isFound)
+    }
+
     @Test("Seeds that nobody ran before", arguments: FreshSeeds.failover)
     func fresh(seed: UInt64) { storm(seed, steps: 3_000) }
 

@@ -911,6 +911,7 @@ interface VMSelection {
 interface VMStatus {
   backedUpAt?: string  // Point in time of the newest backup that a backup plan created.
   epoch: number  // Counter of ownership changes.
+  failoverSource?: string  // Failed node from which the VM is failing over. Absent once the guest runs.
   generationID?: string  // VM generation ID. It changes when the VM is rolled back or copied. Absent if the guest has no such device.
   guest?: GuestInfo  // What the running guest reports. The guest controls these values, so treat them as untrusted.
   guestRequests?: { isThawPending?: boolean, shutdown?: 'stop' | 'restart' | 'drain', shutdownExpiresAt?: string }  // Shutdown and thaw requests that the guest has not completed.

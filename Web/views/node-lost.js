@@ -15,7 +15,8 @@ export function Loss({ events, cluster }) {
   const votes = since.find(event => event.kind === 'votes-changed')
   const fenced = since.find(event => event.node === lost.node && /^node-(fenced|confirmed-off)$/.test(event.kind))
   const name = cluster.status?.nodes.find(node => node.id === lost.node)?.name ?? ''
-  const left = machinesByOwner(cluster).get(name)?.length ?? 0
+  const starting = [...cluster.machines.values()].filter(machine => machine.failoverSource === name && machine.owner !== name)
+  const left = (machinesByOwner(cluster).get(name)?.length ?? 0) + starting.length
   const steps = [
     { title: 'Node stopped responding', isDone: true, note: clock(lost.time) },
     // With two nodes and a witness they stay as they are.

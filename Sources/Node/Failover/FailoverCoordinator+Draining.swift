@@ -111,15 +111,12 @@ extension FailoverCoordinator {
 
     /// Tells the history once for each reason.
     func noteStay(_ machine: VMName, of node: NodeID, _ state: ClusterState, because reason: String) async {
-        guard departures[machine, default: Departure()].problem != reason else { return }
-        departures[machine, default: Departure()].problem = reason
-        await note("\(machine) cannot be migrated off \(state.name(of: node)) yet.", of: node, because: reason)
+        await noteCondition("\(machine) cannot be migrated off \(state.name(of: node)) yet.", of: node, because: reason, in: state)
     }
 
     /// How a machine is getting away from a node that is drained, or cannot serve it.
     struct Departure {
         var attempts = DrainAttempts()
-        var problem: String?
         /// Since when the guest has been expected to shut down.
         var since: Duration?
     }

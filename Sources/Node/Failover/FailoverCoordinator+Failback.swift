@@ -30,13 +30,11 @@ extension FailoverCoordinator {
     func returnMachines() async {
         guard let state = await stateToLead(.returns, every: .seconds(2)) else { return }
         let returning = state.machines.values.filter { $0.isReturning == true && $0.desired == .running }.sorted { $0.name < $1.name }
-        returnProblems = returnProblems.filter { name, _ in returning.contains { $0.name == name } }
         for machine in returning {
             guard let home = machine.drainedFrom.flatMap({ state.nodes[$0] }), home.takesMachines,
-                let problem = await send(machine, to: home.name, state), returnProblems[machine.name] != problem
+                let problem = await send(machine, to: home.name, state)
             else { continue }
-            returnProblems[machine.name] = problem
-            await note("\(machine.name) cannot fail back to \(home.name) yet.", of: home.id, because: problem)
+            await noteCondition("\(machine.name) cannot fail back to \(home.name) yet.", of: home.id, because: problem, in: state)
         }
     }
 

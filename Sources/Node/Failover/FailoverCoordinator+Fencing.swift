@@ -15,10 +15,8 @@ extension FailoverCoordinator {
         /// ``ClusterNode/lossIndex`` of the loss that it is for, and since when the node has been out of the ring.
         var loss: UInt64?
         var goneSince: Duration
-        /// Why it was not possible last, and since when it is not.
-        var problem: (reason: String, since: Duration)?
-        /// Whether the history knows that.
-        var isTold = false
+        /// Since when the attempts have failed.
+        var failingSince: Duration?
         /// The device is not asked again before; management boards shut those out who try too often.
         var nextOrder = Duration.zero
         var deviceProblem = ""
@@ -63,20 +61,17 @@ extension FailoverCoordinator {
             logger.notice("fenced a failed node", metadata: ["node": "\(name)", "how": "\(proof)", "entry": "\(outcome)"])
             changes.put(())
         } catch {
-            let since = fences[node]?.problem?.since ?? began
-            // Another reason is worth another event.
-            if fences[node]?.problem?.reason != "\(error)" { fences[node]?.isTold = false }
-            fences[node]?.problem = ("\(error)", since)
+            let since = fences[node]?.failingSince ?? began
+            fences[node]?.failingSince = since
             // A watchdog's time starts only after the other levels have been tried.
             let telling = Self.telling + (state.nodes[node]?.untilReset ?? .zero)
-            guard fences[node]?.isTold == false, clock.now - since >= telling, await isLost(node) else { return }
-            logger.error("cannot fence a failed node", metadata: ["node": "\(name)", "reason": "\(error)"])
+            guard clock.now - since >= telling, await isLost(node) else { return }
             let sentence =
                 "The VMs of \(name) cannot fail over because \(name) is not fenced and may still write to the volumes. "
                 + "See troubleshooting.md: A VM does not fail over. If you are sure that \(name) is powered off, confirm it with: "
                 + "apus node confirm-off \(name)"
-            // Otherwise it is told with the next try.
-            fences[node]?.isTold = await note(sentence, of: node, because: "\(error)", .error)
+            guard await noteCondition(sentence, of: node, because: "\(error)", .error, in: state) else { return }
+            logger.error("cannot fence a failed node", metadata: ["node": "\(name)", "reason": "\(error)"])
         }
     }
 

@@ -64,7 +64,9 @@ extension FailoverCoordinator {
             }
             do throws(APIError) {
                 try await nodes.startMigration(MigrationOrder(vm: machine, from: name, destination: destination, kind: kind), on: name)
-                await note("\(machine) is being migrated off \(name) with its memory state.", of: node, because: reason(destination))
+                let sentence = "\(machine) is being migrated off \(name) with its memory state."
+                let epoch = state.machines[machine]?.epoch ?? 0
+                await noteCondition(sentence, of: node, because: reason(destination), scope: "epoch \(epoch)", in: state)
             } catch { await noteStay(machine, of: node, state, because: error.message) }
         }
     }

@@ -26,14 +26,14 @@ package actor FailoverCoordinator {
 
     /// The fencing progress of each failed node.
     var fences: [NodeID: Fence] = [:]
-    /// The VMs that no node can run, with the reason that was last reported.
-    private var stranded: [VMName: String] = [:]
+    /// The conditions that have had their event.
+    private var conditions = ConditionFilter()
+    /// The VMs of the last round that found no released VM. A comparison with an unchanged configuration takes constant time.
+    var machinesWithoutRelease: [VMName: ClusterMachine] = [:]
     /// The VMs that are being moved off a node.
     var departures: [VMName: Departure] = [:]
     /// The drains that have given up on a VM.
     var failedDrains: [NodeID: FailedDrain] = [:]
-    /// The VMs that cannot fail back, with the reason that was last reported.
-    var returnProblems: [VMName: String] = [:]
     var misses = Misses()
     var runningVMs = RunningVMIndex()
     /// The current step of the rolling update, and when it started or last made progress.
@@ -62,6 +62,7 @@ package actor FailoverCoordinator {
         self.heartbeats = heartbeats
         self.clock = clock
         self.logger = logger
+        conditions.beginTakeover(at: clock.now)
     }
 
     /// Runs until it is canceled.
@@ -72,6 +73,7 @@ package actor FailoverCoordinator {
             group.addTask { await self.heartbeats.run() }
             // Maintenance asks the nodes, and one that has just died does not answer. Its VMs must not wait for that.
             group.addTask { repeat { await self.maintainNodes() } while await self.clock.sleep(about: .milliseconds(500)) }
+            group.addTask { repeat { await self.reassignReleasedVMs() } while await self.clock.sleep(about: .milliseconds(250)) }
             for await _ in changes { await failOver(in: &group) }
         }
     }
@@ -81,7 +83,8 @@ package actor FailoverCoordinator {
     /// - Parameter group: Runs the fences. One can take seconds, and the VMs of other nodes must not wait for it.
     func failOver(in group: inout DiscardingTaskGroup) async {
         guard let state = await log.stateToLead() else {
-            (stranded, wellSince) = ([:], [:])
+            wellSince = [:]
+            conditions.beginTakeover(at: clock.now)
             quarantine = QuarantineTimer()
             // A fence in progress notices by itself that another node leads.
             fences = fences.filter(\.value.isUnderWay)
@@ -131,6 +134,22 @@ package actor FailoverCoordinator {
         return false
     }
 
+    /// Records one event for a condition that the caller observes in every round. See ``ConditionFilter``.
+    ///
+    /// - Returns: Whether this call has recorded the event.
+    @discardableResult
+    func noteCondition(
+        _ sentence: String, of node: NodeID, because cause: String?, _ severity: ClusterEvent.Severity = .warning, scope: String = "",
+        in state: ClusterState
+    ) async -> Bool {
+        let note = EventNote(node: node, severity: severity, cause: cause, sentence: sentence)
+        guard conditions.isNew(note, scope: scope, in: state, at: clock.now), await log.submit(.noteEvent(note: note)) == .applied else {
+            return false
+        }
+        conditions.markReported(note, scope: scope, in: state, at: clock.now)
+        return true
+    }
+
     // MARK: New owners
 
     private func moveOrphans() async {
@@ -140,34 +159,35 @@ package actor FailoverCoordinator {
         // Those that were left off are owned by somebody, too.
         guard let state = await log.stateToLead() else { return }
         let orphans = FailoverDuties(in: state, at: clock.wallTime).orphans
-        guard !orphans.isEmpty else {
-            stranded = [:]
-            return
-        }
+        guard !orphans.isEmpty else { return }
         let owners = NewOwners(of: orphans, in: state, on: await facts(state))
         for batch in owners.changes {
             await withTaskGroup(of: Void.self) { group in
                 for change in batch { group.addTask { await self.order(change) } }
             }
         }
-        await tellStranded(owners.left, state)
+        await reportStranded(owners.left, state)
     }
 
     private func leaveOff(_ machine: VMName, because reason: String, _ state: ClusterState) async {
-        guard let owner = state.machines[machine]?.owner else { return }
-        _ = await log.submit(.stopMachine(machine: machine))
+        guard let owner = state.machines[machine]?.owner, await log.submit(.stopMachine(machine: machine)) == .applied else { return }
         await note("\(machine) remains stopped.", of: owner, because: reason)
     }
 
-    /// Once for each reason.
-    private func tellStranded(_ left: [VMName: String], _ state: ClusterState) async {
-        for (name, reason) in left.sorted(by: { $0.key < $1.key }) where stranded[name] != reason {
-            stranded[name] = reason
-            logger.error("no node can run a VM", metadata: ["vm": "\(name)", "reason": "\(reason)"])
-            guard let owner = state.machines[name]?.owner else { continue }
-            await note("\(name) cannot fail over: no node can run it.", of: owner, because: reason, .error)
+    /// Reports the VMs that no node can run, in their status and in the event log.
+    private func reportStranded(_ left: [VMName: String], _ state: ClusterState) async {
+        var findings: [NodeID: [ReconciliationFinding]] = [:]
+        for (name, reason) in left.sorted(by: { $0.key < $1.key }) {
+            guard let vm = state.machines[name] else { continue }
+            if await noteCondition("\(name) cannot fail over: no node can run it.", of: vm.owner, because: reason, .error, in: state) {
+                logger.error("no node can run a VM", metadata: ["vm": "\(name)", "reason": "\(reason)"])
+            }
+            let problem = "No other node can run the VM: \(reason)"
+            guard !ConditionKey.matches(problem, vm.problem) else { continue }
+            findings[vm.owner, default: []].append(ReconciliationFinding(machine: name, problem: problem, sentence: nil))
         }
-        stranded = stranded.filter { left[$0.key] != nil }
+        // The next round repeats a command that is lost.
+        for (owner, findings) in findings { _ = await log.submit(.recordReconciliation(node: owner, findings: findings)) }
     }
 
     private func order(_ change: OwnerChange) async {

@@ -16,8 +16,8 @@ package protocol OwnershipMode {
     func logFacts(of machine: VirtualMachine, peer: NodeName?, in state: ClusterState?) -> MachineLife.Log??
     /// Interprets an ownership record that names another node.
     func foreignFacts(of record: OwnershipRecord, in state: ClusterState?) -> MachineLife.Record
-    /// Whether no other node can have owned the VM since `epoch`. Without quorum, the last known log counts only if `hasLease` is true.
-    func hasOwned(_ machine: VirtualMachine, since epoch: UInt64?, hasLease: @Sendable () -> Bool) async -> Bool
+    /// Why a guest whose memory is of `epoch` may not execute; nil if it may. Without quorum, the last known log counts only with a lease.
+    func obstacle(toRunning machine: VirtualMachine, since epoch: UInt64?, hasLease: @Sendable () -> Bool) async -> RunObstacle?
 }
 
 extension MachineRegistry {
@@ -39,13 +39,8 @@ extension MachineRegistry {
         return .elsewhere(epoch: record.epoch, isHarmless: owner.presence.isHarmless)
     }
 
-    package func hasOwned(_ machine: VirtualMachine, since epoch: UInt64?, hasLease: @Sendable () -> Bool) async -> Bool {
-        guard let nodeID, let view = await view, view.standing.isCurrent || hasLease(), let inLog = view.state.machines[machine.name],
-            inLog.machine.definition.id == machine.definition.id
-        else { return false }
-        guard inLog.replication?.role.mayRun != false else { return false }
-        // A guest that ran now would change the disks under its saved state.
-        guard inLog.savedState == nil else { return false }
-        return epoch.map { inLog.belongs(to: nodeID, since: $0) } ?? (inLog.owner == nodeID)
+    package func obstacle(toRunning machine: VirtualMachine, since epoch: UInt64?, hasLease: @Sendable () -> Bool) async -> RunObstacle? {
+        guard let nodeID, let view = await view else { return .noQuorum }
+        return RunObstacle(toRunning: machine, on: nodeID, since: epoch, in: view.standing.isCurrent || hasLease() ? view.state : nil)
     }
 }

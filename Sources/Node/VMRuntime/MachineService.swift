@@ -40,7 +40,7 @@ package struct MachineService: MachinePart, NodeComponent {
             launcher: QEMULauncher(environment: environment, host: host, storage: storage, networks: networks), clock: SystemClock(),
             heartbeat: HeartbeatProcess(
                 runtime: configuration.directories.runtime, usesKernelDisks: storage.usesKernelDisks, logger: logger),
-            secondSite: secondSite)
+            secondSite: secondSite, writeBarrier: { await volumes?.quiesce($0) ?? false })
         self.tools = tools
         self.volumes = volumes
         maker = MachineMaker(tools: tools)

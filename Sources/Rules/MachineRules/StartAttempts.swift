@@ -8,8 +8,8 @@ public struct StartAttempts: Hashable, Sendable {
     public static let crashWindow = Duration.seconds(120)
     /// A machine is to run within five seconds after what kept it from running has gone.
     public static let longestPause = Duration.seconds(4)
-    /// After this time another node may have a machine that does not start here.
-    public static let patience = Duration.seconds(15)
+    /// Below level 22, a VM that does not start returns to the node that it came from only after this time.
+    public static let returnDelay = Duration.seconds(150)
 
     private var crashes: [Duration] = []
     private var failures = 0
@@ -37,6 +37,9 @@ public struct StartAttempts: Hashable, Sendable {
         failures += 1
         return (min(.milliseconds(250) * (1 << min(failures, 5)), Self.longestPause), reason != self.reason)
     }
+
+    /// Restarts the time of ``failing(at:)`` after the node has released the VM.
+    public mutating func released() { failingSince = nil }
 
     /// For how long it has not been possible to start it.
     public func failing(at now: Duration) -> Duration { failingSince.map { now - $0 } ?? .zero }

@@ -19,6 +19,8 @@ final class ServiceStorm {
         case noHarm
         /// A healthy majority restarts the VMs of failed hosts, and all VMs run after the repair.
         case recovery
+        /// The event log reports a failover only after the guest has started.
+        case trueEvents
     }
 
     /// A deliberate defect, which shows that the storm detects violations.
@@ -39,9 +41,10 @@ final class ServiceStorm {
     ///
     /// - Returns: The final state, with the trace and the first violation.
     static func run(
-        nodes: UInt16 = 3, seed: UInt64 = 0, defect: Defect? = nil, _ body: (ServiceStorm) async throws -> Void
+        nodes: UInt16 = 3, seed: UInt64 = 0, level: Int = ClusterState.outcomeLevel, defect: Defect? = nil,
+        _ body: (ServiceStorm) async throws -> Void
     ) async throws -> StormSite {
-        let storm = try await ServiceStorm((1...nodes).map(TestNode.init), seed: seed, defect: defect)
+        let storm = try await ServiceStorm((1...nodes).map(TestNode.init), seed: seed, level: level, defect: defect)
         do {
             try await storm.repair()
             try await body(storm)
@@ -54,8 +57,9 @@ final class ServiceStorm {
         return result
     }
 
-    private init(_ members: [TestNode], seed: UInt64, defect: Defect?) async throws {
+    private init(_ members: [TestNode], seed: UInt64, level: Int, defect: Defect?) async throws {
         let log = try await MemoryLog(clock: TestClock(), members: members)
+        try await log.commit(.raiseLevel(level: level))
         for owner in [n1, n2, n3] { try await log.addMachine(VMName(unchecked: "vm\(owner.id)"), on: owner) }
         var state = await log.state
         state.appliedIndex = await log.index
@@ -75,7 +79,7 @@ final class ServiceStorm {
             stopped = vm
         }
         let faults: [StormNode.Fault] = [
-            .powerLoss, .partition, .sanLoss, .serviceCrash, .serviceHang, .qemuCrash, .freezeAtLaunch,
+            .powerLoss, .partition, .sanLoss, .serviceCrash, .serviceHang, .qemuCrash, .freezeAtLaunch, .startFailure, .startFailure,
             .freeze(afterCalls: 1 + random.below(30)), .freeze(afterCalls: 1 + random.below(30)),
         ]
         var target = nodes[random.below(nodes.count)].node
@@ -94,6 +98,13 @@ final class ServiceStorm {
         faulty.insert(target.id)
         if !fault.isHarmless { protected.removeAll { $0.node == target.id } }
         try await nodes.first { $0.node == target }?.inject(fault)
+    }
+
+    /// Repairs one node, and leaves the other faults in place.
+    func repair(_ target: TestNode) async throws {
+        site.update { $0.record("REPAIR of \(target.name)") }
+        faulty.remove(target.id)
+        try await nodes.first { $0.node == target }?.repair()
     }
 
     /// Waits for a failover if one is due. Then repairs the nodes one at a time, and waits until the cluster has recovered.
@@ -155,8 +166,9 @@ final class ServiceStorm {
         }
     }
 
-    private func awaitRecovery() async throws {
-        let deadline = clock.now + .seconds(20)
+    /// Waits until every VM runs on its owner, and the log says so.
+    func awaitRecovery(within timeout: Duration = .seconds(20)) async throws {
+        let deadline = clock.now + timeout
         while let problem = recoveryProblem(site.current) {
             if clock.now >= deadline { site.update { $0.fail(.recovery, problem) } }
             try await wait(steps: 1)
@@ -167,7 +179,7 @@ final class ServiceStorm {
         for (id, host) in site.hosts where !faulty.contains(id) {
             guard site.hasQuorum(id), host.canWrite, host.gate?.mayStart == true else { return "n\(id) has not rejoined the cluster" }
         }
-        return site.state.machines.values.first { $0.name != stopped && site.executing($0.name) != [$0.owner] }
-            .map { "\($0.name) does not run on its owner n\($0.owner)" }
+        return site.state.machines.values.first { $0.name != stopped && (site.executing($0.name) != [$0.owner] || $0.pendingStart != nil) }
+            .map { "\($0.name) does not run on its owner n\($0.owner), or its start is still pending" }
     }
 }

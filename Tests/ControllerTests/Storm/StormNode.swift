@@ -14,11 +14,13 @@ final class StormNode {
         case freeze(afterCalls: Int)
         /// The guests crash, and the host freezes after it has launched the next QEMU.
         case freezeAtLaunch
+        /// Every start of a VM fails, although the node reports no problem.
+        case startFailure
         /// An administrator fences the node if it is lost.
         case fenceRequest
 
         /// Whether the guests of the node must keep running.
-        var isHarmless: Bool { [.partition, .serviceCrash, .serviceHang].contains(self) }
+        var isHarmless: Bool { [.partition, .serviceCrash, .serviceHang, .startFailure].contains(self) }
     }
 
     let node: TestNode
@@ -64,6 +66,7 @@ final class StormNode {
         case .powerLoss: try await powerOff()
         case .partition: change { $0.isPartitioned = true }
         case .sanLoss: change { $0.reachesSAN = false }
+        case .startFailure: change { $0.failsToStart = true }
         case .serviceCrash: if host.isAwake { await stopService() }
         case .serviceHang: if isServing { change { $0.service = .hung } }
         case .qemuCrash: if host.isAwake { try await killGuests() }
@@ -77,7 +80,7 @@ final class StormNode {
 
     /// Removes all faults, and starts the service if it is down.
     func repair() async throws {
-        change { ($0.isOn, $0.isPartitioned, $0.reachesSAN, $0.service) = (true, false, true, .running) }
+        change { ($0.isOn, $0.isPartitioned, $0.reachesSAN, $0.failsToStart, $0.service) = (true, false, true, false, .running) }
         if service == nil { service = try StormService(node, site: site, directory: directory) }
         thaw()
         _ = await service?.finishRounds()

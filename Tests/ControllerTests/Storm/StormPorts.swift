@@ -66,6 +66,9 @@ extension StormPorts: MemoryRuntime {
 
     func start(_ launch: Launch, origins: @Sendable (MachineUser) async throws -> [String: String]) async throws -> MachineProcess {
         guard await call({ $0[id].canWrite }) else { throw MemoryQEMU.Failure(reason: "The disks are not available.") }
+        guard !site.current[id].failsToStart else {
+            throw MemoryQEMU.Failure(reason: "QEMU exited after \(site.current.clock.now.components.seconds) s without a bridge.")
+        }
         let qemu = try await MemoryQEMU(machine: launch.machine.definition.id, in: launch.folder)
         await call { site in
             site.guests.append(StormSite.Guest(vm: launch.machine.name, node: id, qemu: qemu))
@@ -76,6 +79,7 @@ extension StormPorts: MemoryRuntime {
     }
 
     func cleanUp(after machine: VirtualMachine, in folder: MachineFolder) {}
+    func quiesce(_ extents: [Extent]) async -> Bool { await call { $0[id].canWrite } }
 }
 
 // MARK: Cluster follower

@@ -15,6 +15,7 @@ struct StormSite: Sendable {
         var isFrozen = false
         var isPartitioned = false
         var reachesSAN = true
+        var failsToStart = false
         var service = Service.down
         var gate: QuorumGate?
         /// The configuration as the node last saw it.
@@ -105,7 +106,12 @@ struct StormSite: Sendable {
     mutating func submit(_ command: ClusterCommand, by node: NodeID) -> OrderOutcome {
         guard hasQuorum(node) else { return .notTaken("No quorum.") }
         let place = CommandPlace(index: state.appliedIndex + 1, time: clock.wallTime, proposer: node)
+        let lastEventID = state.lastEventID
         do { try apply(command, at: place, to: &state) } catch { return .rejected("\(error)") }
+        for event in state.history where event.id > lastEventID && event.code == EventCode.vmFailedOver.rawValue {
+            let hasStarted = guests.contains { $0.vm == event.machine && $0.node == event.node && $0.qemu.resumeCount > 0 }
+            if !hasStarted, state.hasLevel(ClusterState.outcomeLevel) { fail(.trueEvents, "no guest has started: \(event.sentence)") }
+        }
         state.appliedIndex += 1
         for member in ring where hasQuorum(member) { self[member].replica = state }
         record("n\(node) commits \(command)")

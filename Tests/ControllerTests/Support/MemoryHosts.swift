@@ -22,6 +22,8 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
         var fenceDeviceFails = false
         var withoutStorage: Set<NodeName> = []
         var withoutMemory: Set<NodeName> = []
+        /// The free memory of the nodes in ``withoutMemory``.
+        var remainingMiB = 0
         /// What the heartbeat of a lost node reports; nil if it has stopped.
         var heartbeat: StorageHeartbeat.Condition?
         var migrating: Set<VMName> = []
@@ -48,7 +50,8 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
     func facts(of node: NodeName) -> NodeFacts {
         NodeFacts(
             node: node, apusVersion: "1", qemuVersion: "7", acceleration: .kvm, accelerationEvidence: "", machineTypes: ["pc-q35-7.2"],
-            cpuModels: ["Nehalem"], memoryTotalMiB: 8_192, memoryAvailableMiB: faults.withoutMemory.contains(node) ? 0 : 4_096, bridges: [],
+            cpuModels: ["Nehalem"], memoryTotalMiB: 8_192,
+            memoryAvailableMiB: faults.withoutMemory.contains(node) ? faults.remainingMiB : 4_096, bridges: [],
             disks: faults.withoutStorage.contains(node) ? [] : [volume], machinesRunning: 0, acceptsPostCopy: true)
     }
 

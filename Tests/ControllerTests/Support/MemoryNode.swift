@@ -17,6 +17,9 @@ actor MemoryNode: MemoryRuntime {
     private var diskRecord: OwnershipRecord?
     /// The number of reads of the view that still find no cluster engine.
     private var startupReads = 0
+    /// While this is set, commands time out and collect here instead of reaching the log.
+    private(set) var delayed: [ClusterCommand]?
+    private var reachesVolume = true
     private var duringLaunch: @Sendable () async throws -> Void = {}
     private var afterLaunch: @Sendable () async -> Void = {}
     /// Every QEMU that was started, oldest first.
@@ -26,6 +29,8 @@ actor MemoryNode: MemoryRuntime {
     init(log: MemoryLog) { self.log = log }
 
     func setEpoch(_ epoch: UInt64?) { self.epoch = epoch }
+    func delayCommands(_ isDelayed: Bool) { delayed = isDelayed ? [] : nil }
+    func loseVolume() { reachesVolume = false }
     func restartEngine(lastingReads count: Int) { startupReads = count }
     func setDiskRecord(_ record: OwnershipRecord?) { diskRecord = record }
     func setDuringLaunch(_ body: @escaping @Sendable () async throws -> Void) { duringLaunch = body }
@@ -43,6 +48,7 @@ actor MemoryNode: MemoryRuntime {
     }
 
     func cleanUp(after machine: VirtualMachine, in folder: MachineFolder) { cleanUpCount += 1 }
+    func quiesce(_ extents: [Extent]) -> Bool { reachesVolume }
 
     // MARK: Log and ownership
 
@@ -62,7 +68,14 @@ actor MemoryNode: MemoryRuntime {
         }
     }
 
-    func order(_ command: ClusterCommand) async -> OrderOutcome { epoch == nil ? .notTaken("No quorum.") : await log.submit(command) }
+    func order(_ command: ClusterCommand) async -> OrderOutcome {
+        guard epoch != nil else { return .notTaken("No quorum.") }
+        guard delayed == nil else {
+            delayed?.append(command)
+            return .unknown("The request timed out.")
+        }
+        return await log.submit(command)
+    }
 
     func settle(_ command: ClusterCommand, requestedBy: String?, isDone: @Sendable (ClusterState) -> Bool) async throws {
         guard case .applied = await order(command) else { throw APIError(.refused, "The log did not apply \(command).") }
@@ -75,7 +88,7 @@ actor MemoryNode: MemoryRuntime {
 
     func read(_ machine: VirtualMachine) async throws -> OwnershipRecord {
         let state = await log.state
-        guard epoch != nil, let inLog = state.machines[machine.name], let owner = state.nodes[inLog.owner] else {
+        guard epoch != nil, reachesVolume, let inLog = state.machines[machine.name], let owner = state.nodes[inLog.owner] else {
             throw APIError(.unreachable, "The owner of \(machine.name) is not known.")
         }
         return OwnershipRecord(vmID: machine.definition.id, owner: owner.name, epoch: inLog.epoch)

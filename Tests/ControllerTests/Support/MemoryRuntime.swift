@@ -12,7 +12,10 @@ import VMReplication
 @testable import VMRuntime
 
 /// The log and the launcher of a node without a host. The extension has the parts that all tests share.
-protocol MemoryRuntime: MachineRegistry, VMLauncher {}
+protocol MemoryRuntime: MachineRegistry, VMLauncher {
+    /// Whether no write of this host can still reach the extents.
+    func quiesce(_ extents: [Extent]) async -> Bool
+}
 
 extension MemoryRuntime {
     /// The tools of a new node service, with its files in `directory`.
@@ -38,7 +41,7 @@ extension MemoryRuntime {
             departures: Departures(configuration: configuration, jobs: environment.jobs, logger: silentLogger),
             networks: HostNetworks(configuration: configuration, registry: self, logger: silentLogger), launcher: self, clock: clock,
             heartbeat: HeartbeatProcess(runtime: directories.runtime, usesKernelDisks: false, logger: silentLogger), secondSite: sites,
-            probeVolume: { _, _ in })
+            writeBarrier: { await self.quiesce($0) }, probeVolume: { _, _ in })
     }
 
     var needsQuorum: Bool { true }

@@ -171,6 +171,7 @@ extension VMStatus: Described {
             "guestRequests": "Shutdown and thaw requests that the guest has not completed.",
             "note": "Reason for the current state.",
             "savedAt": "Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.",
+            "failoverSource": "Failed node from which the VM is failing over. Absent once the guest runs.",
             "isPausedByUser": "True if a user has paused the VM. Otherwise absent.",
             "policy": "High availability policy. Absent for the default policy.",
             "planned": "Definition that takes effect at the next start.",

@@ -80,5 +80,7 @@ extension DiskOwnership {
     package func foreignFacts(of record: OwnershipRecord, in state: ClusterState?) -> MachineLife.Record {
         .elsewhere(epoch: record.epoch, isHarmless: false)
     }
-    package func hasOwned(_ machine: VirtualMachine, since epoch: UInt64?, hasLease: @Sendable () -> Bool) async -> Bool { true }
+    package func obstacle(toRunning machine: VirtualMachine, since epoch: UInt64?, hasLease: @Sendable () -> Bool) async -> RunObstacle? {
+        nil
+    }
 }

@@ -25,6 +25,8 @@ package struct StoredMachine: Codable, Hashable, Sendable {
     /// The epoch under which its QEMU was started or received here. nil when that is not known, as with one that an older version started; then
     /// the next record that names this node says it.
     package var epoch: UInt64?
+    /// The last epoch in which this node proposed to pass the VM on without a migration. The guest must not start in that epoch.
+    var releasedEpoch: UInt64?
     /// Set while it is being received.
     var incoming: IncomingMigration?
     /// Which migration brought it here last. Its source may still have some of the memory.

@@ -59,6 +59,7 @@ extension VMController {
             }
         }
         if let obstacle = await obstacle(to: operation) { throw error(.refused, obstacle) }
+        if operation.access >= .disks { try await revokeHandover() }
         if operation.access >= .diskContent { copies.revision += 1 }
         if operation.access >= .disks, let local { try await requireActiveDisks(local) }
         if operation.access >= .process, let local {

@@ -4,6 +4,7 @@ import ClusterRules
 import Executors
 import Foundation
 import Logging
+import MachineRules
 import NodeContext
 import NodeHost
 import NodeStorage
@@ -16,6 +17,7 @@ import VMProcess
 extension VMController {
     /// Boots the machine, whose record names this node.
     func launch(_ machine: VirtualMachine) async throws {
+        try await revokeHandover()
         if let entry = await logEntry {
             try await cancelSiteMove(of: entry)
             if let image = entry.savedState { return try await launch(from: image) }
@@ -49,9 +51,7 @@ extension VMController {
             // Building it took a while.
             try await requireQuorum(to: "start a VM")
             try await started.resizeThinDisks()
-            guard await mayRun(since: epoch) else {
-                throw error(.refused, "\(name) was reassigned to another node while it was starting on \(node). See: apus vm show \(name)")
-            }
+            if let obstacle = await runObstacle(since: epoch) { throw error(.refused, obstacle.message(forStarting: name, on: node)) }
             try await started.run()
         } catch {
             try await endQEMU()
@@ -173,12 +173,6 @@ extension VMController {
             for (index, adapter) in definition.interfaces.enumerated() where adapter.network != nil {
                 try await tools.networks.plug(index, of: definition)
             }
-            since.unplugged = nil
-        } catch {
-            if since.unplugged == nil {
-                recordEvent(name, "\(name) may be disconnected from a network: \(error)", .warning)
-            }
-            since.unplugged = since.unplugged ?? clock.now
-        }
+        } catch { recordCondition(name, "\(name) may be disconnected from a network: \(error)") }
     }
 }

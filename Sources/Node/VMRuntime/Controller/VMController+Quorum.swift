@@ -26,6 +26,8 @@ struct QuorumNotes {
     var dispute: String?
     /// What kept the machine from being as it should be when that was asked last; told when it is so for a second time.
     var suspicion: String?
+    /// The problems that have had an event since the VM was last in its expected state.
+    var problems = ConditionFilter()
 }
 
 extension VMController {
@@ -126,12 +128,17 @@ extension VMController {
     /// The log is asked right before something can run: whatever was read earlier may be so no more, and a node that froze in between does not know that
     /// it did.
     /// - Parameter epoch: nil when it is not known.
-    func mayRun(since epoch: UInt64?) async -> Bool { await registry.hasOwned(stored.machine, since: epoch) { false } }
+    func mayRun(since epoch: UInt64?) async -> Bool { await runObstacle(since: epoch) == nil }
+
+    /// Why ``mayRun(since:)`` is false; nil if it is true.
+    func runObstacle(since epoch: UInt64?) async -> RunObstacle? {
+        await registry.obstacle(toRunning: stored.machine, since: epoch) { false }
+    }
 
     /// Like ``mayRun(since:)``, for a guest that has run here and that this node has not handed over. Without quorum the last known
     /// log is enough while the heartbeat lease is valid, because no other node takes a VM before the lease has expired.
     func mayKeepRunning(since epoch: UInt64?) async -> Bool {
-        await registry.hasOwned(stored.machine, since: epoch) { tools.heartbeat.lease == .valid }
+        await registry.obstacle(toRunning: stored.machine, since: epoch) { tools.heartbeat.lease == .valid } == nil
     }
 
     /// The definition of a guest that is running here, or will be again without quorum. A QEMU that does not answer counts as running.
@@ -239,13 +246,22 @@ extension VMController {
     /// should be.
     func report(_ inLog: ClusterMachine, overlap: String?) async -> (order: ClusterCommand?, finding: ReconciliationFinding?) {
         guard isUndisturbed, stored.incoming == nil, !isMigrating else { return (nil, nil) }
-        let order = await desiredStateReport()
+        let order = if let desired = await desiredStateReport() { desired } else { await startReport(for: inLog) }
         let problem = if let overlap { overlap } else { await problem(inLog) }
         // What lasts for a moment only, as between the end of a QEMU and its start again, is not worth a line.
-        let isLasting = problem == nil || problem == quorum.suspicion
+        let isLasting = problem == nil || ConditionKey.matches(problem, quorum.suspicion)
         quorum.suspicion = problem
         if problem == nil, isIdle(inLog) { roster.deactivate(name) }
-        guard isLasting, problem != inLog.problem else { return (order, nil) }
+        if let known = inLog.problem {
+            quorum.problems.markReported(.init("", detail: known), at: clock.now)
+        } else {
+            quorum.problems = ConditionFilter()
+        }
+        guard isLasting, !ConditionKey.matches(problem, inLog.problem) else { return (order, nil) }
+        // A pending start has its own events.
+        guard inLog.pendingStart == nil, problem == nil || quorum.problems.isNew(.init("", detail: problem), at: clock.now) else {
+            return (order, ReconciliationFinding(machine: name, problem: problem, sentence: nil))
+        }
         let finding = ReconciliationFinding(
             machine: name, problem: problem,
             sentence: problem == nil ? "\(name) is in its expected state again." : "\(name) is not in its expected state.",

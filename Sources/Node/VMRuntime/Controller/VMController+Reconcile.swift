@@ -33,6 +33,7 @@ extension VMController {
 
     private func reconcileLocked() async {
         await adopt()
+        if await forgetIfHandedOver() { return }
         await followDesiredState()
         LiveRestore.keepShowingOrigin(self)
         var action = triage(.pending)
@@ -48,7 +49,9 @@ extension VMController {
         case .care: if let local { await care(for: local, in: isPaused ? .paused : .running) }
         case .decide(let qemu):
             let mayStart = gate.mayStart
-            guard let life = await life(qemu), await settle(life), mayStart || !life.next.setsGoing else { return }
+            rest.recordProblem = nil
+            guard let life = await life(qemu), await settle(life) else { return await failStartWithoutRecord() }
+            guard mayStart || !life.next.setsGoing else { return }
             if local == nil, stored.awaitsNode == true { await endRest() } else { await carryOut(life) }
         }
     }
@@ -148,6 +151,7 @@ extension VMController {
             disk = read
             if !isFirst { record = read }
         } catch {
+            rest.recordProblem = "\(error)"
             guard !isSettled, !isUnderWay else {
                 rest.note = Self.ownerUnknown + "\(error)"
                 return nil
@@ -202,7 +206,8 @@ extension VMController {
     /// - Returns: Whether that is so. What is in dispute is told, and looked at again within a second.
     private func settle(_ life: MachineLife) async -> Bool {
         if let dispute = life.dispute {
-            if quorum.dispute == nil {
+            // An unreadable record is a failure of a pending start, which has its own events.
+            if quorum.dispute == nil, life.record != .unreadable || life.log?.machine?.pendingStart == nil {
                 recordEvent(name, "The ownership information of \(name) is inconsistent. \(dispute)", problem: dispute)
             }
             if rest.note != dispute {
@@ -223,7 +228,7 @@ extension VMController {
                     guard let read = try await yielding({ () async throws in try await registry.read(machine) }) else { return false }
                     record = read
                 } catch {
-                    rest.note = Self.ownerUnknown + "\(error)"
+                    (rest.note, rest.recordProblem) = (Self.ownerUnknown + "\(error)", "\(error)")
                     return false
                 }
             }

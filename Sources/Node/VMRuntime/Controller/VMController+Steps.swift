@@ -131,6 +131,9 @@ extension VMController {
     }
 
     func restart() async throws {
+        let pending = await logEntry?.pendingStart
+        // The leader selects the next node.
+        guard pending?.release == nil else { return }
         let breakdown = await local?.breakdown
         let isSaved = await logEntry?.savedState != nil
         let isNewTestCopy = await logEntry?.replication?.role == .test && !notes.ranHere
@@ -156,25 +159,15 @@ extension VMController {
         do {
             if let exclusion = await exclusion { throw error(.refused, exclusion) }
             try await launch(stored.machine)
-        } catch { return await startFailed(because: error) }
+        } catch { return await startFailed(because: "\(error)") }
         attempts.started(at: clock.now)
         endDependencyWait()
         rest.note = nil
         rest.state = .stopped
+        if pending != nil { return await confirmStart() }
         if isSaved || isNewTestCopy { return }
         let why = breakdown.map { ". \($0.sentence)" } ?? "."
         recordEvent(name, "\(name) restarted on \(node)\(why)", .warning)
-    }
-
-    private func startFailed(because error: any Error) async {
-        let (pause, isNew) = attempts.failed(because: "\(error)", at: clock.now)
-        rest.note = "The VM cannot be started: \(error)"
-        since.nextRound = clock.now + pause
-        if isNew { logger.warning("cannot start a VM yet", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
-        let elapsed = attempts.failing(at: clock.now)
-        // Where it may not run it need not be tried for long.
-        let isExcluded = await exclusion != nil
-        if isExcluded || elapsed > StartAttempts.patience { await giveAway(after: elapsed) }
     }
 
     /// Lets a node have the machine that may start it. It has its turn here and no QEMU, so nobody has to be fenced.
@@ -183,10 +176,11 @@ extension VMController {
             machine.owner == id, machine.desired == .running, machine.epoch < .max, process == nil
         else { return }
         do {
-            var others = try await factsOfTakers(in: state)
+            // A node that has not reconciled its VMs could take an outdated QEMU process for this VM.
+            var others = try await factsOfTakers(in: state).filter { $0.value.isCompared != false }
             others[id] = nil
             // Where it came from it may not have been started either.
-            if elapsed < StartAttempts.patience * 10, !notes.ranHere, let last = machine.arrival?.from { others[last] = nil }
+            if elapsed < StartAttempts.returnDelay, !notes.ranHere, let last = machine.arrival?.from { others[last] = nil }
             // The next start uses the pending definition.
             var starting = machine
             if machine.savedState == nil { starting.machine.definition = machine.planned ?? machine.machine.definition }
@@ -198,7 +192,7 @@ extension VMController {
 
     private func give(_ machine: ClusterMachine, to successor: NodeID) async throws -> OrderOutcome {
         let change = OwnerChange(machine: machine.name, from: machine.owner, to: successor, epoch: machine.epoch + 1, cause: .migration)
-        let outcome = await registry.order(.changeOwner(change: change))
+        let outcome = try await proposeHandover(.changeOwner(change: change), at: machine.epoch)
         if case .applied = outcome { try await forget() }
         return outcome
     }

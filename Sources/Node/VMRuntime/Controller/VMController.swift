@@ -48,6 +48,8 @@ actor VMController: ManagedVM {
         var isUnsaved = false
         /// Whether a QEMU of it was here since this service began.
         var ranHere = false
+        /// Whether an earlier node service may have run the VM.
+        var mayHaveRunBefore = false
         /// The number of start requests that may still write to the log.
         var startsInFlight = 0
     }
@@ -60,6 +62,8 @@ actor VMController: ManagedVM {
         var silentProcess: Int32?
         /// Whether the last automatic start had to wait for the VM's other site.
         var awaitsSite = false
+        /// Why the last round of reconciliation could not read or write the ownership record.
+        var recordProblem: String?
     }
 
     /// Since when something is not as it should be, and when it is looked at next.
@@ -74,8 +78,6 @@ actor VMController: ManagedVM {
         /// Its guest was last asked to shut down because the node is drained.
         var askedToShutDown: Duration?
         var drainSave: DrainSave?
-        /// An adapter of it cannot be put into its network.
-        var unplugged: Duration?
         /// Its post-copy link is broken.
         var waitsForMemory: Duration?
         /// What rests is looked at seldom, because there may be thousands.
@@ -89,7 +91,7 @@ actor VMController: ManagedVM {
         self.tools = tools
         self.record = record
         copies.making = making
-        notes = Notes(stored: stored)
+        notes = Notes(stored: stored, mayHaveRunBefore: stored.epoch != nil)
     }
 
     var stored: StoredMachine { notes.stored }

@@ -192,12 +192,14 @@ actor ClusterFollower: MachinePart {
     private func takeUp(_ inLog: ClusterMachine) async {
         guard roster[inLog.name] == nil, await maker.creations[inLog.name] == nil else { return }
         let stored = StoredMachine(machine: inLog.machine, shouldRun: inLog.desired == .running, isConfirmed: true)
-        do {
-            try tools.store.save(stored)
-            if roster.add(VMController(stored, tools: tools), as: inLog.name) {
-                logger.notice("adopted a VM from the cluster configuration", metadata: ["vm": "\(inLog.name)"])
-            }
-        } catch { logger.error("failed to save the VM state", metadata: ["vm": "\(inLog.name)", "error": "\(error)"]) }
+        do { try tools.store.save(stored) } catch {
+            logger.error("failed to save the VM state", metadata: ["vm": "\(inLog.name)", "error": "\(error)"])
+            // A failover does not wait for the node's disk. The controller saves the state later.
+            guard inLog.pendingStart != nil else { return }
+        }
+        if roster.add(VMController(stored, tools: tools), as: inLog.name) {
+            logger.notice("adopted a VM from the cluster configuration", metadata: ["vm": "\(inLog.name)"])
+        }
     }
 
     /// The same for one that an operator has just given to this node.
@@ -342,7 +344,13 @@ actor ClusterFollower: MachinePart {
             else { continue }
             // What does not become an entry now is tried again.
             if let order { _ = await registry.order(order) }
-            if let finding, !findings.contains(where: { $0.machine == inLog.name }) { findings.append(finding) }
+            if let event = findings.last(where: { $0.machine == name }) {
+                // An event clears the problem of its VM. One that persists would then be reported as new.
+                guard finding == nil, event.problem == nil, let problem = inLog.problem else { continue }
+                findings.append(ReconciliationFinding(machine: name, problem: problem, sentence: nil))
+            } else if let finding {
+                findings.append(finding)
+            }
         }
         guard !findings.isEmpty else { return }
         if case .applied = await registry.order(.recordReconciliation(node: id, findings: findings)) {

@@ -26,6 +26,8 @@ package struct MachineTools: Sendable {
     let readiness = ReadinessMonitor()
     let heartbeat: HeartbeatProcess
     let secondSite: any SecondSite
+    /// Whether no write of this host can still reach the extents.
+    let writeBarrier: ExtentLeases.WriteBarrier
     /// Reads one block of a volume, for a ``StorageProbe``.
     var probeVolume: @Sendable (StorageAccess, DiskID) async throws -> Void = { storage, volume in
         let disk = try await storage.knownDisk(volume)

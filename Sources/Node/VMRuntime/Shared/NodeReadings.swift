@@ -150,6 +150,12 @@ extension VMStatus {
         (status.savedAt, status.isPausedByUser) = (inLog?.savedState?.savedAt.date, inLog?.isPaused)
         status.policyRevision = state?.revision(of: .policy(vm: machine.name))
         status.ownerState = inLog.flatMap { state?.nodes[$0.owner]?.state }.flatMap { [.isolated, .down].contains($0) ? $0 : nil }
+        if let start = inLog?.pendingStart, processID == nil {
+            status.failoverSource = start.isFailover ? state?.nodes[start.source]?.name : nil
+            if let problem = start.problem, status.ownerState == nil {
+                status.note = "No node can start the VM. The cluster keeps trying. \(problem)"
+            }
+        }
         status.namedAt = inLog?.naming?.time.date
         if processID == nil { status.generationID = inLog?.generationIDAtStart }
         status.backedUpAt = inLog?.backups?.values.compactMap(\.madeAt).max()?.date

@@ -83,6 +83,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     /// Rejected unless `epoch` is the VM's. From level 14 on.
     case changePower(machine: VMName, epoch: UInt64, change: PowerChange)
     case changeOwner(change: OwnerChange)
+    /// Rejected unless `epoch` is the VM's. From level 22 on.
+    case changeStart(machine: VMName, epoch: UInt64, change: StartChange)
     /// What a node found when it compared its QEMUs with the log.
     case recordReconciliation(node: NodeID, findings: [ReconciliationFinding])
     /// From level 2 on.
@@ -186,7 +188,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .beginUpdate(let update): update.level
         case .nodeUpdated, .endUpdate: 5
         case .setMemoryPromise: 6
-        case .setInitiatorPorts: ClusterState.outcomeLevel
+        case .setInitiatorPorts, .changeStart: ClusterState.outcomeLevel
         case .recordProtection: ClusterState.protectionLevel
         case .changeRehearsals, .changeReplication(_, .createTest(_, rehearsal: .some)): ClusterState.recoveryLevel
         case .endQuarantine: ClusterState.protectionLevel

@@ -9,7 +9,11 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     public var epoch: UInt64
     /// How it came to its owner from another node. nil when it was never another's, or since before the cluster had level 6.
     public var arrival: Arrival?
-    public var desired: DesiredState
+    public var desired: DesiredState {
+        didSet { if desired == .stopped { pendingStart = nil } }
+    }
+    /// Set from a failover or a failed restart until the guest runs. From level 22 on.
+    public var pendingStart: PendingStart?
     /// True while a user keeps the guest paused; otherwise nil. From level 14 on.
     public var isPaused: Bool?
     /// The memory that the next start continues from. The guest must not run while it is set. From level 14 on.

@@ -106,6 +106,9 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case vmReverted = "vm-reverted"
     case vmMigrated = "vm-migrated"
     case vmFailedOver = "vm-failed-over"
+    case vmFailoverStarted = "vm-failover-started"
+    case vmStartFailed = "vm-start-failed"
+    case vmStartBlocked = "vm-start-blocked"
     case vmReassigned = "vm-reassigned"
     case vmOwnerCorrected = "vm-owner-corrected"
     case vmOwnershipRenewed = "vm-ownership-renewed"
@@ -209,7 +212,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
         case .vmResumed, .vmRestarted, .vmReset, .vmStateRestored: .machineStarted
         case .vmStateDiscarded, .snapshotCreated, .snapshotDeleted, .vmReverted: .machineChanged
         case .vmMigrated, .vmFailedOver, .vmReassigned, .vmOwnerCorrected: .machineMoved
-        case .vmOwnershipRenewed, .vmNote: .machineReconciled
+        case .vmOwnershipRenewed, .vmNote, .vmFailoverStarted, .vmStartFailed, .vmStartBlocked: .machineReconciled
         case .authorityRenewed, .certificateIssued, .nodeCertificateIssued, .corosyncKeyChanged: .certificateIssued
         case .userAdded, .userChanged, .userRemoved, .twoFactorEnabled, .twoFactorDisabled, .recoveryCodeUsed, .tokenCreated, .tokenRevoked,
             .ssoEnabled, .ssoDisabled:

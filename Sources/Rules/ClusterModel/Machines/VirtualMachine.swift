@@ -152,6 +152,8 @@ public struct VMStatus: Hashable, Sendable, Codable {
     public var owner: NodeName?
     /// `isolated` or `down` if the owner is not in the cluster; otherwise nil. VMs keep running on an isolated node.
     public var ownerState: NodeState?
+    /// The failed node from which the VM is failing over; nil once the guest runs.
+    public var failoverSource: NodeName?
     /// Counts changes of ownership.
     public var epoch: UInt64
     public var processID: Int32?

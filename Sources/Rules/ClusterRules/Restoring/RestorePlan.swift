@@ -84,7 +84,7 @@ public struct RestorePlan: Hashable, Sendable {
         machine.machine.definition.emptyDrives(where: isGone)
         machine.planned?.emptyDrives(where: isGone)
         (machine.problem, machine.failovers, machine.drainedFrom, machine.isReturning) = (nil, nil, nil, nil)
-        machine.arrival = nil
+        (machine.arrival, machine.pendingStart) = (nil, nil)
     }
 
     private mutating func findImages(_ backup: ClusterBackup, _ volumes: FoundVolumes, _ state: ClusterState) {

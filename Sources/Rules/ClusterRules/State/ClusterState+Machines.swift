@@ -102,6 +102,10 @@ extension ClusterState {
         if machine.desired != .stopped {
             machines[name]?.desired = .stopped
             machines[name]?.isPaused = nil
+            // The move of a VM whose failover never completed has no event yet.
+            if let source = machine.pendingStart?.source, source != machine.owner {
+                recordEvent(.vmReassigned, node: machine.owner, vm: name, with: ["source": self.name(of: source)], at: place)
+            }
             recordEvent(.vmStopped, node: machine.owner, vm: name, at: place)
         }
     }
@@ -129,6 +133,7 @@ extension ClusterState {
                 epoch: isRenewed ? machine.epoch : change.epoch, cause: change.cause, from: change.from)
         }
         machines[change.machine]?.problem = nil
+        machines[change.machine]?.pendingStart?.release = nil
         let isDrained = change.cause == .migration && nodes[change.from]?.service == .draining
         // An older version would keep neither this nor its failovers, and all members have the same state.
         let drainedFrom = isDrained && hasLevel(2) ? change.from : nil
@@ -142,10 +147,7 @@ extension ClusterState {
             return
         case .failover:
             if hasLevel(2) { machines[change.machine]?.failovers = (machine.failovers ?? []).suffix(99) + [place.time] }
-            let isReassigned = hasLevel(Self.eventCodeLevel) && machine.desired == .stopped
-            recordEvent(
-                isReassigned ? .vmReassigned : .vmFailedOver, isReassigned ? .information : .warning, node: change.to, vm: change.machine,
-                with: source, at: place)
+            recordFailover(of: machine, to: change.to, at: place)
         case .reconciliation where change.from == change.to:
             recordEvent(.vmOwnershipRenewed, node: change.to, vm: change.machine, at: place)
         case .reconciliation:

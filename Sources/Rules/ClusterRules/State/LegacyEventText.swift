@@ -108,6 +108,7 @@ struct LegacyEventText {
             .replicaFailedOver, .replicaFailedBack, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite:
             code.rawValue
         case .failoverPointChanged, .failoverCommitted: code.rawValue
+        case .vmFailoverStarted, .vmStartFailed, .vmStartBlocked: code.rawValue
         case .siteTokenCreated, .sitePaired, .siteChanged, .siteRemoved, .siteRevoked, .siteKeyAccepted: code.rawValue
         case .vmPolicyNodeRemoved: "\(f.evictedNode) is no owner of \(f.vm) any more."
         case .vmPolicyUnrestricted: "\(f.vm) may run on every node now: \(f.evictedNode) was its only possible owner."

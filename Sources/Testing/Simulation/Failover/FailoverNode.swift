@@ -56,6 +56,10 @@ struct FailoverNode: Sendable {
     /// What guests wrote and the data path has not sent.
     var requests: [Request] = []
     var job: Job?
+    /// Whether every start of a VM fails on this node.
+    var failsToStart = false
+    /// The epoch in which the node last proposed to release each VM. It survives a loss of power.
+    var releasedEpochs: [VMName: UInt64] = [:]
     /// Its service does nothing, while its Corosync, its heartbeat and its guests go on.
     var isServiceHung = false
     var heartbeat = SimulatedHeartbeat()

@@ -10,6 +10,10 @@ public enum FailoverStorm {
     /// The rules that a storm plays.
     public enum Variant: Hashable, Sendable {
         case current
+        /// Starts fail on some nodes, and the commands that pass a VM on arrive late.
+        case failingStarts
+        /// A deliberate defect: like ``failingStarts``, but a node starts a VM although its release may still reach the log.
+        case startAfterRelease
         /// A cluster below the level of storage heartbeats.
         case withoutHeartbeats
         /// A deliberate defect: VMs start elsewhere before the lease of the fenced node has expired.
@@ -54,6 +58,7 @@ public enum FailoverStorm {
 
 extension FailoverWorld {
     mutating func disturb() {
+        if hasFailingStarts, random.chance(300) { return disturbStarts() }
         if hasHeartbeats, random.chance(150) { return disturbLeases() }
         if hasHeartbeats, random.chance(350) { return disturbIsolation() }
         // Without a majority nothing fails over, so that is not for long.
@@ -140,6 +145,8 @@ extension FailoverWorld {
 
     mutating func heal() {
         tell("-- all is repaired")
+        // The VMs must find the one node that is certain to start them.
+        if hasFailingStarts { nodes[random.below(nodes.count)].failsToStart = false }
         for node in nodes.indices {
             (nodes[node].isOn, nodes[node].isFrozen, nodes[node].isCut) = (true, false, false)
             nodes[node].heartbeat.isCorosyncHung = false
@@ -154,7 +161,7 @@ extension FailoverWorld {
         state.nodes.values.allSatisfy { $0.presence == .up }
             && state.machines.values.allSatisfy { machine in
                 let hosts = nodes.indices.filter { nodes[$0].guests[machine.name] != nil }
-                return hosts.count == 1
+                return hosts.count == 1 && (!hasFailingStarts || machine.pendingStart == nil)
                     && hosts.allSatisfy {
                         nodes[$0].id == machine.owner && (!hasHeartbeats || nodes[$0].runs(machine.name)) && nodes[$0].isCompared
                             && nodes[$0].epoch == epoch

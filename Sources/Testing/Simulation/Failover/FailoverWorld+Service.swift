@@ -142,6 +142,9 @@ extension FailoverWorld {
                 fail("\(machine) goes on at n\(id) with the memory of epoch \(epoch), and others have owned it since")
             }
             nodes[node].guests[machine] = inLog.epoch
+            if hasFailingStarts, inLog.pendingStart != nil {
+                propose(.changeStart(machine: machine, epoch: inLog.epoch, change: .running), by: node)
+            }
             // It is the same writer as before.
             for index in nodes[node].requests.indices where nodes[node].requests[index].machine == machine {
                 nodes[node].requests[index].epoch = inLog.epoch
@@ -159,7 +162,7 @@ extension FailoverWorld {
         guard nodes[node].isCompared, !nodes[node].isOffSAN, nodes[node].links[place].gate == .served,
             volumes[place].admits(nodes[node].links[place].nexus),
             // A QEMU ends, and its devices go, only once the kernel is done with what it had asked for.
-            !nodes[node].requests.contains(where: { $0.machine == machine.name })
+            !nodes[node].requests.contains(where: { $0.machine == machine.name }), attemptStart(of: machine, on: node)
         else { return }
         tell("n\(nodes[node].id) starts \(machine.name) under epoch \(machine.epoch)")
         nodes[node].guests[machine.name] = machine.epoch
@@ -183,6 +186,9 @@ extension FailoverWorld {
         let newcomers = Set(nodes.filter(\.isNewcomer).map(\.id))
         let absences = view.absences(ring: nodes[node].ring, newcomers: newcomers)
         if let first = absences.first { return propose(first, by: node) }
+        if hasFailingStarts, lateCommands.count < 4, !view.releasedVMs.isEmpty {
+            lateCommands += StartReassignment(of: view.releasedVMs, in: view, on: facts(view)).commands
+        }
         let duties = FailoverDuties(in: view, at: now)
         let lost = view.nodes.values.filter { $0.presence == .lost && !$0.isAwaited(at: now) }.map(\.id).sorted()
         if let victim = random.pick(hasHeartbeats ? nodesToFence(by: node) : lost), duties.orphans.isEmpty || random.chance(500) {

@@ -31,6 +31,8 @@ struct FailoverWorld: Sendable {
     var records: [VMName: SimulatedRecord] = [:]
     var now = WallTime(milliseconds: 0)
     var lastKey: UInt64 = 0
+    /// Commands that were proposed without a result, and can reach the log at any later time.
+    var lateCommands: [ClusterCommand] = []
     var violation: String?
     var isTraced = false
     var log: [String] = []
@@ -113,6 +115,7 @@ struct FailoverWorld: Sendable {
         now = WallTime(milliseconds: now.rawValue + 20)
         if random.chance(40), clock >= ringFormsAt { formRing() }
         if hasHeartbeats, now.rawValue.isMultiple(of: 100) { stepHeartbeats() }
+        if !lateCommands.isEmpty, random.chance(60) { deliverLateCommand() }
         if random.chance(300) {
             let place = random.below(volumes.count)
             if let refused = volumes[place].step(&random) { answerRefusal(to: refused, of: place) }

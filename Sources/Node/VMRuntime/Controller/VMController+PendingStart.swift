@@ -1,0 +1,116 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Logging
+import MachineRules
+import Membership
+import NodeContext
+import NodeStorage
+import QEMU
+import VMProcess
+
+/// The owner's part in a ``PendingStart``: it reports that the guest runs, or releases a VM that it cannot start (decision 0095).
+extension VMController {
+    /// Bounds the size of the replicated configuration.
+    private static let reasonLimit = 400
+
+    /// Schedules the next attempt of an automatic start, and passes the VM on if this node has tried for long enough.
+    func startFailed(because reason: String) async {
+        let (pause, isNew) = attempts.failed(because: reason, at: clock.now)
+        rest.note = "The VM cannot be started: \(reason)"
+        since.nextRound = clock.now + pause
+        if isNew { logger.warning("cannot start a VM yet", metadata: ["vm": "\(name)", "reason": "\(reason)"]) }
+        let elapsed = attempts.failing(at: clock.now)
+        let isExcluded = await exclusion != nil
+        guard let state = await registry.state, let entry = await logEntry else { return }
+        // Another attempt cannot help on a node that may not run the VM, but it must not pass a blocked VM on without a pause.
+        guard isExcluded && entry.pendingStart?.problem == nil || elapsed >= state.startPatience(for: entry) else { return }
+        if state.hasLevel(ClusterState.outcomeLevel) { await release(entry, because: reason) } else { await giveAway(after: elapsed) }
+    }
+
+    /// Counts an ownership record that this node cannot read or write as a failure of the pending start.
+    func failStartWithoutRecord() async {
+        guard let problem = rest.recordProblem, gate.mayStart, process == nil, stored.shouldRun, let entry = await logEntry,
+            entry.owner == registry.nodeID, entry.pendingStart != nil
+        else { return }
+        await startFailed(because: "\(node) cannot access the ownership record: \(problem)")
+    }
+
+    private func release(_ entry: ClusterMachine, because reason: String) async {
+        guard gate.mayStart, entry.owner == registry.nodeID, entry.desired == .running, entry.pendingStart?.release == nil, process == nil,
+            queue.lock.copy == nil
+        else { return }
+        // This interrupts replication, which reads the disks without the lock.
+        copies.revision += 1
+        storage.detached(entry.machine.definition.id)
+        guard let unsettled = await yielding({ await unsettledDisks(of: entry.machine) }) else { return }
+        let text = reason.count > Self.reasonLimit ? reason.prefix(Self.reasonLimit) + "…" : reason
+        let change = StartChange.failed(reason: text, release: PendingStart.Release(unsettledDisks: unsettled))
+        do {
+            let outcome = try await proposeHandover(.changeStart(machine: name, epoch: entry.epoch, change: change), at: entry.epoch)
+            guard outcome == .applied else { throw error(.refused, "\(outcome)") }
+            attempts.released()
+            since.nextRound = clock.now
+        } catch { log("failed to release a VM that cannot start", error) }
+    }
+
+    /// The volumes on which a write of an earlier QEMU process may still arrive.
+    private func unsettledDisks(of machine: VirtualMachine) async -> [DiskID] {
+        guard notes.ranHere || notes.mayHaveRunBefore else { return [] }
+        var unsettled: [DiskID] = []
+        for (disk, extents) in Dictionary(grouping: machine.allExtents, by: \.disk) where await !tools.writeBarrier(extents) {
+            unsettled.append(disk)
+        }
+        return unsettled.sorted()
+    }
+
+    /// Proposes a command that lets another node own a VM without a QEMU process.
+    ///
+    /// The command can reach the log after a timeout or a restart of the service, so this node never starts the guest in `epoch` again.
+    func proposeHandover(_ command: ClusterCommand, at epoch: UInt64) async throws -> OrderOutcome {
+        try update { $0.releasedEpoch = epoch }
+        return await registry.order(command)
+    }
+
+    /// Begins a new epoch if this node has proposed a handover in the current one. The log then rejects that handover.
+    ///
+    /// Call it under the lock, before anything opens the disks of the VM.
+    func revokeHandover() async throws(APIError) {
+        let entry = await logEntry
+        let isReleased = entry?.pendingStart?.release != nil
+        guard let id = registry.nodeID, isReleased || stored.releasedEpoch != nil else { return }
+        let refusal = error(.refused, "\(name) is being reassigned to another node after a failed start. Try again in a moment.")
+        guard let entry, entry.owner == id else { throw refusal }
+        if isReleased || stored.releasedEpoch == entry.epoch {
+            guard let claim = entry.claim(by: id), await registry.order(claim) == .applied else { throw refusal }
+            _ = try await ownedRecord()
+        }
+        note { $0.releasedEpoch = nil }
+    }
+
+    /// Forgets a VM that has another owner after a handover. The ownership record is not needed, and may be what this node cannot read.
+    ///
+    /// - Returns: Whether the VM has left this node.
+    func forgetIfHandedOver() async -> Bool {
+        guard stored.releasedEpoch != nil, gate.openEpoch != nil, let entry = await logEntry, entry.owner != registry.nodeID,
+            stored.incoming == nil, stored.outgoing == nil, process == nil
+        else { return false }
+        do { try await forget() } catch { log("failed to remove the state of a reassigned VM", error) }
+        return true
+    }
+
+    /// The command that completes the pending start; nil if there is none, or the guest does not run yet.
+    func startReport(for entry: ClusterMachine) async -> ClusterCommand? {
+        guard entry.pendingStart != nil, entry.owner == registry.nodeID, entry.savedState == nil, let state = await local?.state,
+            state == .running || state == .paused && entry.isPaused == true, await mayRun(since: stored.epoch)
+        else { return nil }
+        return .changeStart(machine: name, epoch: entry.epoch, change: .running)
+    }
+
+    /// Completes the pending start without delay. If that fails, the node's periodic report repeats it.
+    func confirmStart() async {
+        guard let entry = await logEntry, let command = await startReport(for: entry) else { return }
+        guard let outcome = await yielding({ await registry.order(command) }), outcome != .applied else { return }
+        logger.info("failed to record the start of a VM, will retry", metadata: ["vm": "\(name)", "reason": "\(outcome)"])
+    }
+}
