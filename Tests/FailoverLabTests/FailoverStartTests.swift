@@ -117,11 +117,21 @@ extension FailoverTests {
         try await machine.bring(to: n1)
         let client = try machine.client(n1)
         _ = try await client.setPolicy(of: machine.name, MachinePolicy(possibleOwners: [n1]))
+        let refusal = await #expect(throws: APIError.self) {
+            try await client.call(Endpoints.pauseNode, n1, body: PauseNodeRequest(drain: true))
+        }
+        #expect(refusal?.code == .refused && refusal?.message.contains("only possible owner") == true, "\(String(describing: refusal))")
+        _ = try await client.setPolicy(of: machine.name, MachinePolicy())
+        // A drain waits for a paused node, which can be resumed at any time.
+        let n2 = ClusterStage.n2
+        let paused = try await client.call(Endpoints.pauseNode, n2, body: PauseNodeRequest(drain: false))
+        #expect(try await outcome(of: paused, at: n1).outcome == .done)
         let draining = try await client.call(Endpoints.pauseNode, n1, body: PauseNodeRequest(drain: true))
         let resumed = try await client.call(Endpoints.resumeNode, n1, body: ResumeNodeRequest(failback: false))
         #expect(try await outcome(of: resumed, at: n1).outcome == .done)
         #expect(try await outcome(of: draining, at: n1).outcome == .failed)
-        _ = try await client.setPolicy(of: machine.name, MachinePolicy())
+        let other = try await client.call(Endpoints.resumeNode, n2, body: ResumeNodeRequest(failback: false))
+        #expect(try await outcome(of: other, at: n1).outcome == .done)
         #expect(try await machine.settle().node == n1)
     }
 }

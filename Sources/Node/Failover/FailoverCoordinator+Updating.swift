@@ -15,6 +15,10 @@ extension FailoverCoordinator {
             (updating, cephWait) = (nil, CephWait())
             return
         }
+        // A step repeats until the host has accepted it.
+        func announce(_ message: String, remarks: String? = nil) async {
+            await noteCondition(message, of: node.id, because: remarks, .information, scope: update.id.uuidString, in: state)
+        }
         // A request to a node that is down would only wait for its deadline.
         let isReachable = node.name == self.node || node.presence == .up
         let progress = isReachable ? try? await nodes.hostUpdate(of: node.name) : nil
@@ -25,15 +29,15 @@ extension FailoverCoordinator {
         if let failure = failedDrains[node.id], failure.request == DrainRequest(for: node.id, in: state) {
             step = .stop(because: "\(DrainRequest.failureMessage(for: node.name)) \(failure.reason)")
         }
+        if step == .drain, let obstacle = await drainObstacle(of: node, state) { step = .stop(because: obstacle) }
         if cephWait.update != update.id { cephWait = CephWait(update: update.id) }
         let recovery = CephRecovery(in: state, readings: backendHealth.readings)
         switch cephWait.gate.decide(step, for: node, host: progress?.phase, recovery: recovery, at: clock.now) {
-        case .proceed: cephWait.reported = []
+        case .proceed: break
         case .stop(let reason): step = .stop(because: reason)
         case .wait(let reason):
-            guard !cephWait.reported.contains(reason) else { return }
             let message = "The update of \(node.name) is waiting for Ceph. \(reason)"
-            if await note(message, of: node.id, because: "", .information) { cephWait.reported.insert(reason) }
+            await announce(message)
             return
         }
         if await hasProgressed(node, state) || updating?.step != step { updating = (step, clock.now) }
@@ -44,11 +48,9 @@ extension FailoverCoordinator {
             case .order(let action):
                 if action == .install {
                     let what = progress?.outlook.map { "Debian \($0.to)" } ?? "new packages"
-                    await note("Installing \(what) on \(node.name).", of: node.id, because: progress?.outlook?.remarks ?? "", .information)
+                    await announce("Installing \(what) on \(node.name).", remarks: progress?.outlook?.remarks)
                 }
-                if action == .restart {
-                    await note("Rebooting \(node.name) to load the new kernel.", of: node.id, because: "", .information)
-                }
+                if action == .restart { await announce("Rebooting \(node.name) to load the new kernel.") }
                 let work = HostWork(update: update.id, action: action, packages: update.packages, release: update.release)
                 if isReachable { try await nodes.perform(work, on: node.name) }
             case .drain:
@@ -71,8 +73,6 @@ extension FailoverCoordinator {
     struct CephWait {
         var update: UUID?
         var gate = CephUpdateGate()
-        /// The reasons that are already in the event log.
-        var reported: Set<String> = []
     }
 
     /// The state of the drain or failback that an update waits for. Any change restarts the timeout of the step.
@@ -96,6 +96,13 @@ extension FailoverCoordinator {
         }
         defer { updateProgress = current }
         return current != updateProgress
+    }
+
+    /// Why the drain of a node can never complete; nil if it can, or if the node does not respond.
+    private func drainObstacle(of node: ClusterNode, _ state: ClusterState) async -> String? {
+        guard let known = try? await nodes.machines(on: node.name) else { return nil }
+        let running = Set(known.filter { $0.runs(on: node) }.map(\.machine.name))
+        return state.obstacle(toDraining: node.id, running: running, facts: await facts(state, ofPaused: true))
     }
 
     /// Also when it does not say: draining a node that has none is soon over.
