@@ -83,10 +83,23 @@ struct OutgoingSiteMove: SitePart {
         let isDecided = await vm.stored.siteMove == nil || !control.state.isCommitted
         await vm.enter(nil)
         await vm.reconcile()
+        if failure == nil { await confirmHandover() }
         await SiteMoveCompletion(runtime: runtime).recover(vm, isUrgent: failure == nil)
         let record = await record(hasLeft: isDecided ? state?.role == .replica : nil, state: state, failure: failure)
         tools.departures.note(record)
         return record.asStatus
+    }
+
+    /// Applies the destination's claim before the move is reported as complete.
+    ///
+    /// Only that claim ends the handover, and the destination withdraws it when it stops the replication. A script can do so before the
+    /// next periodic exchange, and the replica could then never be deleted.
+    private func confirmHandover() async {
+        guard await vm.logEntry?.replication?.handover != nil, await ClaimExchange(runtime: runtime).ask(move.site, within: .seconds(3))
+        else { return }
+        do { try await OwnershipEnforcer(runtime: runtime).followClaim(to: name) } catch {
+            await vm.log("failed to confirm the handover of a site move, will retry later", error)
+        }
     }
 
     private var memory: SiteMemoryTransfer? {
