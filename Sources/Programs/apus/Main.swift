@@ -16,7 +16,7 @@ enum Main {
     /// - Returns: 0 done, 1 refused or failed, 2 wrong command line; a command may say in its help that it means something else by them.
     static func run(_ arguments: [String]) async -> Int32 {
         do {
-            var command = try await Apus.asyncParseAsRoot(arguments)
+            var command = try await parse(arguments)
             if var command = command as? any AsyncParsableCommand {
                 try await command.run()
             } else {
@@ -29,6 +29,11 @@ enum Main {
         } catch {
             return report(error)
         }
+    }
+
+    /// Parses and validates a command line without running it.
+    static func parse(_ arguments: [String]) async throws -> any ParsableCommand {
+        try await Apus.asyncParseAsRoot(ConnectionOptions.movedBehindCommand(in: arguments))
     }
 
     /// Help and version come as errors too, with exit code 0.
