@@ -40,6 +40,7 @@ packages=(
   grub-pc-bin apt-utils                          # emulated hosts: their boot loader, and their source of packages
   tcpdump                                        # packet captures on emulated hosts
   ansible-core                                   # the tests of the Ansible collection
+  jq                                             # the expectations in Tests/Manuals
   shellcheck flake8 mypy                         # make lint
 )
 lists_versions=0
