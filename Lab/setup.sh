@@ -35,7 +35,7 @@ packages=(
   busybox-static cpio lz4                        # the guest
   syslinux syslinux-common syslinux-efi mtools dosfstools      # the guest's disk image
   gdisk openssl strace nftables faketime libnbd-bin         # tests read what we write with other people's programs
-  gzip xz-utils zstd bzip2                       # disk images that come packed
+  gzip xz-utils zstd bzip2 unzip                 # disk images that come packed
   libarchive-tools mmdebstrap fdisk              # cloud images: reading a seed, building an image
   grub-pc-bin apt-utils                          # emulated hosts: their boot loader, and their source of packages
   tcpdump                                        # packet captures on emulated hosts

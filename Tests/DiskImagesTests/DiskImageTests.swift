@@ -177,7 +177,7 @@ import Testing
     @Test(
         "An image that needs another file is refused, with the cure",
         arguments: [
-            ("qemu-img create -q -f qcow2 -b disk.raw -F raw image", "depends on a backing image, disk.raw. Merge both images"),
+            ("qemu-img create -q -f qcow2 -b disk.raw -F raw image", "depends on a backing image, disk.raw. To merge it"),
             ("qemu-img create -q -f qed -b disk.raw -F raw image", "depends on a backing image"),
             ("qemu-img create -q -f qcow2 -o data_file=other.raw image 5M", "stores its data in an external file"),
             (
@@ -214,7 +214,7 @@ import Testing
         arguments: [
             (": >image", "is empty"), ("mkdir image", "is a directory"), ("mkfifo image", "is not a regular file"),
             ("true", "cannot be read: No such file"),
-            ("printf 'PK\\003\\004zip' >image", "Unpack it: unzip"),
+            ("printf 'PK\\003\\004zip' >image", "Unpack it with `unzip"),
             ("gzip -c disk.raw | head -c 3000 >image", "cannot be unpacked"),
             // A table larger than any disk needs, and one that points past the end.
             (

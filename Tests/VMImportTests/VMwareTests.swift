@@ -104,7 +104,7 @@ struct VMwareTests {
         "Disks that are not whole are told before anything is copied",
         arguments: [
             ("parentCID=ffffffff\nRW 8 SPARSE \"a-s001.vmdk\"\nRW 8 SPARSE \"a-s002.vmdk\"", "needs its data in \"a-s002.vmdk\""),
-            ("parentCID=12345678\nRW 8 VMFSSPARSE \"a-delta.vmdk\"", "Delete the snapshots in VMware"),
+            ("parentCID=12345678\nRW 8 VMFSSPARSE \"a-delta.vmdk\"", "is a snapshot delta"),
             ("parentCID=ffffffff\nRW 8 VMFSRDM \"a-rdm.vmdk\"", "raw device mapping (RDM) of a LUN"),
         ])
     func parts(description: String, words: String) throws {

@@ -41,7 +41,7 @@ struct WrongFileTests {
         let cases: [(Data, String)] = [
             (Data((0..<5_000).map { UInt8(truncatingIfNeeded: $0 &* 37) }), "is not in a supported VM format"),
             (Data(count: 5 << 20), "is not in a supported VM format"),
-            (Data([0x1f, 0x8b, 0x08, 0]), "gunzip /srv/a"), (Data([0x14, 0x20, 0x28, 0x01, 0]), "Specify the directory of the export"),
+            (Data([0x1f, 0x8b, 0x08, 0]), "gzip -dc </srv/a"), (Data([0x14, 0x20, 0x28, 0x01, 0]), "Specify the directory of the export"),
             (Data("VMA\0".utf8), "vma extract"), (disk.prefix(12_000), "is not complete: \"web-1.vmdk\" is truncated"),
             (tar([("a.txt", Data("a".utf8))]), "contains no OVF descriptor"),
             (Data([0xff, 0xfe, 0x3c, 0x00, 0x00]), "is not in a supported VM format"),

@@ -30,11 +30,10 @@ enum DiskFile {
         let head = try files.read(path, at: 0, count: 512)
         if let text = try vmdkDescription(of: path, in: files) { return try need(of: text, path, in: files) }
         guard head.starts(with: [0x51, 0x46, 0x49, 0xfb]) else { return nil }
-        let convert = "qemu-img convert -O qcow2 \(shellWord(path)) whole.qcow2"
-        if head.number(at: 8, bytes: 8) != 0 {
-            return "is an overlay that depends on a backing image. Merge both into one image (\(convert))"
-        }
-        return head.number(at: 32, bytes: 4) == 0 ? nil : "is encrypted. Create an unencrypted copy with qemu-img convert"
+        if head.number(at: 32, bytes: 4) != 0 { return "is encrypted. " + DiskCommands.decryption(of: path, isQCOW2: true, in: files) }
+        guard head.number(at: 8, bytes: 8) != 0 else { return nil }
+        let merge = DiskCommands.merge(path, format: "qcow2", in: files)
+        return "is an overlay that depends on a backing image. Merge both into one image with `\(merge)`"
     }
 
     /// The text in a VMDK, or that is one and names the files with the data. nil for other images.
@@ -50,11 +49,12 @@ enum DiskFile {
     /// Of a VMDK.
     private static func need(of description: String, _ path: String, in files: any SourceFiles) throws(ImportProblem) -> String? {
         if let parent = description.firstMatch(of: /(?mi)^ *parentCID *= *([0-9a-f]+)/)?.1.lowercased(), parent != "ffffffff" {
-            return
-                """
-                is a snapshot delta that depends on another image. Delete the snapshots in VMware, or copy all files of the VM here \
-                and merge them into one image (qemu-img convert -O qcow2 \(shellWord(path)) whole.qcow2)
-                """
+            let delta = "is a snapshot delta that depends on another image."
+            // QEMU reads the parent's blocks as zeros if the delta does not name it, and skips extents that are not writable.
+            guard description.contains("parentFileNameHint"), description.firstMatch(of: /(?m)^(?:RDONLY|NOACCESS|RW \d+ ZERO)\b/) == nil
+            else { return "\(delta) Export the VM from VMware as an OVA, or clone the disk on the ESXi host with vmkfstools -i" }
+            let merge = DiskCommands.merge(path, format: "vmdk", in: files)
+            return "\(delta) Copy all files of the VM here, and merge them into one image with `\(merge)`"
         }
         if description.contains("VMFSRDM") || description.contains("VMFSRAW") {
             return "is a raw device mapping (RDM) of a LUN that the VM used directly. Copy that LUN to a file"

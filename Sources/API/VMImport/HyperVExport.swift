@@ -94,8 +94,10 @@ enum HyperVExport {
         ImportProblem(
             path,
             """
-            contains a VM with checkpoints (\(fileName(disk))). Delete the checkpoints in Hyper-V, then export the VM or copy its \
-            disks again. To delete them: Get-VM NAME | Remove-VMSnapshot
+            contains a VM with checkpoints (\(fileName(disk))). Merging them keeps the current state, but deletes the checkpoints: \
+            Get-VM NAME | Remove-VMSnapshot. Wait until the .avhdx files are gone, then export the VM or copy its disks again. To keep \
+            the checkpoints, shut down the VM and import a merged copy of its current disk instead: \
+            Convert-VHD -Path DISK.avhdx -DestinationPath MERGED.vhdx -VHDType Dynamic
             """)
     }
 

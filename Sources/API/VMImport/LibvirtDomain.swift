@@ -126,13 +126,18 @@ enum LibvirtDomain {
         let isEncrypted = disk.first("encryption") != nil || source?.first("encryption") != nil
         let image =
             isEncrypted
-            ? .missing(
-                "The image is encrypted. Create an unencrypted copy with qemu-img convert, then specify its path: --disk \(name)=PATH")
+            ? .missing("The image is encrypted. \(decryption(of: disk, draft.path, in: files)), then specify its path: --disk \(name)=PATH")
             : image(source, of: name, draft.path, in: files)
         let place = source?["file"] ?? source?["dev"] ?? source?["volume"].map { (source?["pool"] ?? "") + "/" + $0 }
         let new = MachineDraft.Disk(name: name, image: image, source: place, controller: controller)
         // The others keep their order behind it.
         if disk.first("boot")?["order"] == "1" { draft.disks.insert(new, at: 0) } else { draft.disks.append(new) }
+    }
+
+    private static func decryption(of disk: MarkupElement, _ description: String, in files: some SourceFiles) -> String {
+        let path = disk.first("source")?["file"] ?? disk.first("source")?["dev"] ?? "IMAGE"
+        let isQCOW2 = disk.first("driver")?["type"] == "qcow2"
+        return DiskCommands.decryption(of: files.find(path, beside: description) ?? path, isQCOW2: isQCOW2, in: files)
     }
 
     private static func image(

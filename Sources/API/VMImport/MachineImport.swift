@@ -36,7 +36,7 @@ public enum MachineImport {
                 path, "does not exist. Specify a VM configuration file, a disk image, or the directory of a Hyper-V export.")
         }
         guard !head.isEmpty else { throw ImportProblem(path, "is empty. Export or copy it again.") }
-        if let problem = foreign(head, path) { throw problem }
+        if let problem = foreign(head, path, in: files) { throw problem }
         if let image = try DiskFile.kind(of: path, in: files) { return try HyperVExport.draft(disk: path, image, in: files) }
         guard byteCount <= maximumByteCount else { throw notADescription(path) }
         let data = try files.read(path, at: 0, count: Int(byteCount))
@@ -115,13 +115,14 @@ public enum MachineImport {
     }
 
     /// Files that come from the right place, and are the wrong ones.
-    private static func foreign(_ head: Data, _ path: String) -> ImportProblem? {
+    private static func foreign(_ head: Data, _ path: String, in files: some SourceFiles) -> ImportProblem? {
         let packed: [(bytes: [UInt8], program: String)] = [
-            ([0x1f, 0x8b, 0x08], "gunzip"), ([0xfd, 0x37, 0x7a, 0x58, 0x5a], "unxz"), ([0x28, 0xb5, 0x2f, 0xfd], "unzstd"),
-            (Array("BZh".utf8), "bunzip2"), ([0x50, 0x4b, 0x03, 0x04], "unzip"),
+            ([0x1f, 0x8b, 0x08], "gzip"), ([0xfd, 0x37, 0x7a, 0x58, 0x5a], "xz"), ([0x28, 0xb5, 0x2f, 0xfd], "zstd"),
+            (Array("BZh".utf8), "bzip2"), ([0x50, 0x4b, 0x03, 0x04], "unzip"),
         ]
         if let program = packed.first(where: { head.starts(with: $0.bytes) })?.program {
-            return ImportProblem(path, "is compressed. Unpack it first: \(program) \(shellWord(path))")
+            return ImportProblem(
+                path, "is compressed. Unpack it with `\(DiskCommands.unpack(path, with: program, in: files))`, and import the result.")
         }
         // The first word of all files in Hyper-V's own storage format.
         if head.starts(with: [0x14, 0x20, 0x28, 0x01]) {

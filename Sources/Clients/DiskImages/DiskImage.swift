@@ -5,11 +5,12 @@ import Foundation
 /// told by its content, whatever it is called.
 public struct DiskImage: Sendable {
     /// As it was named.
-    public let path: String
+    public var path: String { remedy.path }
     public let kind: ImageKind
     /// Of the disk that it holds.
     public let byteCount: UInt64
     private let file: FileBytes
+    private let remedy: ImageRemedy
     /// Of the file, when it was whole; compared when a disk is made of it.
     private let checksum: FileChecksum?
 
@@ -29,7 +30,8 @@ public struct DiskImage: Sendable {
             expected = checksum ?? expected
             guard file.fileByteCount > 0 else { throw ImageProblem(path, "is empty.") }
             // A compressed archive with a compressed image is the most that is seen.
-            for _ in 0..<4 {
+            for layer in 0..<4 {
+                let isPlainFile = layer == 0 && FileManager.default.fileExists(atPath: path)
                 let kind = try await self.kind(of: file)
                 if let unpacker = kind.unpacker {
                     let packed = file
@@ -39,12 +41,14 @@ public struct DiskImage: Sendable {
                     expected = nil
                 } else if kind == .raw, let members = try await TarArchive.members(of: file) {
                     (file, expected) = try await disk(of: members, in: file)
-                } else if kind == .vmdk, let joined = try await PartedImage.join(file, in: folder, progress: progress) {
+                } else if kind == .vmdk,
+                    let joined = try await PartedImage.join(file, isPlainFile: isPlainFile, in: folder, progress: progress)
+                {
                     // Its parts have checksums of their own.
                     try await ReadFile(file, isOpenEnded: false).comparing(to: expected) {}
                     (file, expected) = joined
                 } else {
-                    return try await DiskImage(path: path, kind, file, expected)
+                    return try await DiskImage(ImageRemedy(path: path, isPlainFile: isPlainFile), kind, file, expected)
                 }
             }
             throw ImageProblem(path, "has too many layers of compression or archiving. Unpack it first.")
@@ -53,14 +57,15 @@ public struct DiskImage: Sendable {
         } catch { throw ImageProblem(path, "cannot be read: \(error)") }
     }
 
-    private init(path: String, _ kind: ImageKind, _ file: FileBytes, _ checksum: FileChecksum?) async throws {
+    private init(_ remedy: ImageRemedy, _ kind: ImageKind, _ file: FileBytes, _ checksum: FileChecksum?) async throws {
+        let path = remedy.path
         self.checksum = checksum
-        self.path = path
+        self.remedy = remedy
         self.kind = kind
         self.file = file
-        guard let driver = kind.driver else { throw ImageProblem(path, "is a ZIP archive. Unpack it: unzip \(path)") }
+        guard let driver = kind.driver else { throw ImageProblem(path, "is a ZIP archive. \(remedy.unzip)") }
         guard file.fileByteCount > 0 else { throw ImageProblem(path, "is empty.") }
-        try await ImageHeader.check(file, kind)
+        try await ImageHeader.check(file, kind, remedy)
         guard kind != .raw else {
             byteCount = file.fileByteCount
             return
@@ -68,9 +73,9 @@ public struct DiskImage: Sendable {
         do {
             byteCount = try await ImageTool.facts(of: file, driver).virtualByteCount
             guard try await ImageTool.isWhole(file, driver) else {
-                throw ImageProblem(path, "is damaged or incomplete. Copy it again, or check it: qemu-img check \(path)")
+                throw ImageProblem(path, "is damaged or incomplete. \(remedy.check(driver))")
             }
-        } catch let refusal as ImageTool.Refusal { throw Self.problem(path, kind, refusal) }
+        } catch let refusal as ImageTool.Refusal { throw Self.problem(remedy, kind, refusal) }
     }
 
     /// Writes the disk that it holds to the beginning of one that has only zeros, durably.
@@ -98,7 +103,7 @@ public struct DiskImage: Sendable {
         do {
             let read = ReadFile(file, isOpenEnded: try await ImageHeader.hasOpenEnd(file, kind))
             try await read.comparing(to: checksum) { try await body(read) }
-        } catch let refusal as ImageTool.Refusal { throw Self.problem(path, kind, refusal) }
+        } catch let refusal as ImageTool.Refusal { throw Self.problem(remedy, kind, refusal) }
     }
 
     /// How much room a thin disk takes with what the image holds, in bytes.
@@ -106,18 +111,18 @@ public struct DiskImage: Sendable {
         do { return try await ImageTool.thinByteCount(of: file, kind.driver ?? "raw", diskBytes: byteCount) } catch let refusal
             as ImageTool.Refusal
         {
-            throw Self.problem(path, kind, refusal)
+            throw Self.problem(remedy, kind, refusal)
         }
     }
 
-    private static func problem(_ path: String, _ kind: ImageKind, _ refusal: ImageTool.Refusal) -> ImageProblem {
+    private static func problem(_ remedy: ImageRemedy, _ kind: ImageKind, _ refusal: ImageTool.Refusal) -> ImageProblem {
         let cure =
             if refusal.words.contains("needs to be replayed") {
-                " The source VM was not shut down, or was running during the copy. Repair the copy: qemu-img check -r all \(path)"
+                " The source VM was not shut down, or was running during the copy. \(remedy.replayLog)"
             } else if kind == .vhdx, refusal.words.contains("not supported") {
-                " If the source VM has checkpoints, delete them first, or export the VM."
+                " It may be a differencing image, such as the disk of a checkpoint. \(ImageRemedy.mergeInHyperV)"
             } else { "" }
-        return ImageProblem(path, "cannot be read as \(kind): \(refusal.words).\(cure)")
+        return ImageProblem(remedy.path, "cannot be read as \(kind): \(refusal.words).\(cure)")
     }
 
     // MARK: Finding it

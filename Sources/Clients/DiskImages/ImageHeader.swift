@@ -6,14 +6,14 @@ import Foundation
 /// Disk Image Format Specification.
 enum ImageHeader {
     /// - Throws: What the image needs besides itself, and what to do about it.
-    static func check(_ file: FileBytes, _ kind: ImageKind) async throws(ImageProblem) {
+    static func check(_ file: FileBytes, _ kind: ImageKind, _ remedy: ImageRemedy) async throws(ImageProblem) {
         let head = try await file.read(at: 0, count: 4_096)
         let complaint: String? =
             switch kind {
-            case .qcow2: qcow2(head, file.path)
-            case .qed: head.little(UInt64.self, at: 16) & 1 != 0 ? other(file.path, "") : nil
-            case .vmdk: try await vmdk(head, file)
-            case .vhd: try await vhd(file)
+            case .qcow2: qcow2(head, remedy)
+            case .qed: head.little(UInt64.self, at: 16) & 1 != 0 ? "\(differencing). \(remedy.merge("qed"))" : nil
+            case .vmdk: try await vmdk(head, file, remedy)
+            case .vhd: try await vhd(head, file)
             case .vdi: vdi(head, file.fileByteCount)
             case .raw: try await partitions(head, file)
             case .vhdx, .gzip, .xz, .zstd, .bzip2, .zip: nil
@@ -57,6 +57,8 @@ enum ImageHeader {
 
     /// QEMU does not look whether all blocks are there (VirtualBox, `VDICore.h`).
     private static func vdi(_ head: [UInt8], _ byteCount: UInt64) -> String? {
+        // Types 3 and 4 are undo and differencing images.
+        if [3, 4].contains(head.little(UInt32.self, at: 76)) { return "\(differencing). \(ImageRemedy.mergeInVirtualBox)" }
         let (start, block, count) = (
             head.little(UInt32.self, at: 344), head.little(UInt32.self, at: 376), head.little(UInt32.self, at: 388)
         )
@@ -65,47 +67,45 @@ enum ImageHeader {
         return "is truncated: it should have \(needed) bytes, but has \(byteCount). Copy it again."
     }
 
-    private static func qcow2(_ head: [UInt8], _ path: String) -> String? {
+    private static let differencing = "is a differencing image that depends on a backing image"
+
+    private static func qcow2(_ head: [UInt8], _ remedy: ImageRemedy) -> String? {
+        if head.big(UInt32.self, at: 32) != 0, head.big(UInt32.self, at: 4) >= 2 { return "is encrypted. \(remedy.decrypt)" }
         let (place, count) = (head.big(UInt64.self, at: 8), Int(head.big(UInt32.self, at: 16)))
         if place > 0 {
             let isHere = place <= 3_072 && count <= 1_023
-            return other(path, isHere ? ", " + String(decoding: head[Int(place)..<Int(place) + count], as: UTF8.self) : "")
+            let name = isHere ? ", " + String(decoding: head[Int(place)..<Int(place) + count], as: UTF8.self) : ""
+            return "\(differencing)\(name). \(remedy.merge("qcow2"))"
         }
         let hasFeatures = head.big(UInt32.self, at: 4) >= 3
         guard hasFeatures, head.big(UInt64.self, at: 72) & 4 != 0 else { return nil }
-        return "stores its data in an external file. Merge both files: qemu-img convert -O qcow2 \(path) whole.qcow2"
+        return "stores its data in an external file. \(remedy.mergeDataFile)"
     }
 
-    private static func other(_ path: String, _ name: String) -> String {
-        "is a differencing image that depends on a backing image\(name). Merge both images: qemu-img convert -O qcow2 \(path) whole.qcow2"
-    }
-
-    private static func vmdk(_ head: [UInt8], _ file: FileBytes) async throws(ImageProblem) -> String? {
-        let part =
-            "is one part of a disk whose descriptor is in another file. Merge all parts: qemu-img convert -O qcow2 DISK.vmdk whole.qcow2"
-        if head.starts(with: "#".utf8) { return description(head, of: file.path) }
+    private static func vmdk(_ head: [UInt8], _ file: FileBytes, _ remedy: ImageRemedy) async throws(ImageProblem) -> String? {
+        let part = "is one part of a disk whose descriptor is in another file. Specify the small .vmdk file that names this part."
+        if head.starts(with: "#".utf8) {
+            let descriptor = VMDKDescriptor(try await file.read(at: 0, count: VMDKDescriptor.maximumByteCount))
+            if let dependency = descriptor.dependency(remedy) { return dependency }
+            guard let name = descriptor.onlyDataFile, remedy.isPlainFile else {
+                return "is only a descriptor of a disk that is stored in other files. \(descriptor.merge(remedy))"
+            }
+            return "is only a disk descriptor. Specify the data file: "
+                + URL(filePath: file.path).deletingLastPathComponent().appending(path: name).path
+        }
         guard head.starts(with: "KDMV".utf8) else { return part }
         let (place, count) = (head.little(UInt64.self, at: 28), head.little(UInt64.self, at: 36))
         guard head.little(UInt64.self, at: 12) > 0, place > 0, place < 1 << 32, count <= 2_048 else { return part }
-        let words = String(decoding: try await file.read(at: place * 512, count: Int(count) * 512), as: UTF8.self)
-        guard words.contains("createType") else { return part }
-        return words.contains("parentFileNameHint") ? other(file.path, "") : nil
+        let descriptor = VMDKDescriptor(try await file.read(at: place * 512, count: Int(count) * 512))
+        return descriptor.text.contains("createType") ? descriptor.dependency(remedy) : part
     }
 
-    /// A text that names the files with the data.
-    private static func description(_ head: [UInt8], of path: String) -> String {
-        let words = String(decoding: head.prefix { $0 != 0 }, as: UTF8.self)
-        let flat = words.matches(of: /(?m)^RW [0-9]+ (?:FLAT|VMFS) "([^"\/]+)"/).map { String($0.1) }
-        guard flat.count == 1, let name = flat.first else {
-            return "is only a descriptor of a disk that is stored in other files. Merge them: qemu-img convert -O qcow2 \(path) whole.qcow2"
-        }
-        return "is only a disk descriptor. Specify the data file: "
-            + URL(filePath: path).deletingLastPathComponent().appending(path: name).path
-    }
-
-    private static func vhd(_ file: FileBytes) async throws(ImageProblem) -> String? {
-        let footer = try await file.read(at: file.fileByteCount - min(512, file.fileByteCount), count: 512)
-        return footer.big(UInt32.self, at: 60) == 4 ? other(file.path, "") : nil
+    /// A dynamic or differencing VHD starts with a copy of its footer, and QEMU reads that copy.
+    private static func vhd(_ head: [UInt8], _ file: FileBytes) async throws(ImageProblem) -> String? {
+        let tail = try await file.read(at: file.fileByteCount - min(512, file.fileByteCount), count: 512)
+        let hasParent = [head, tail].contains { $0.starts(with: "conectix".utf8) && $0.big(UInt32.self, at: 60) == 4 }
+        return hasParent
+            ? "\(differencing). Do not convert it with qemu-img, which omits the parent's data. \(ImageRemedy.mergeInHyperV)" : nil
     }
 }
 

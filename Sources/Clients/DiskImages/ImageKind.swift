@@ -26,6 +26,7 @@ public enum ImageKind: Hashable, Sendable, CaseIterable {
         (.qed, 0, Array("QED\0".utf8)),
         (.vmdk, 0, Array("KDMV".utf8)),  // a sparse extent; its descriptor may stand in a file of its own
         (.vmdk, 0, Array("COWD".utf8)),
+        (.vmdk, 0, [0xbe, 0xba, 0xfe, 0xca, 0, 0, 0, 0]),  // the SEsparse extent of an ESXi snapshot
         (.vmdk, 0, Array("# Disk DescriptorFile".utf8)),
         (.vhdx, 0, Array("vhdxfile".utf8)),
         (.vhd, 0, vhdCookie),

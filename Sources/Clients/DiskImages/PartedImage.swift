@@ -16,13 +16,14 @@ enum PartedImage {
 
     /// - Returns: The disk, and its checksum where it is still to be compared; nil for any other image, and for a disk whose parts are of another kind.
     static func join(
-        _ description: FileBytes, in folder: String, progress: @escaping @Sendable (Double) -> Void
+        _ description: FileBytes, isPlainFile: Bool, in folder: String, progress: @escaping @Sendable (Double) -> Void
     ) async throws -> (FileBytes, FileChecksum?)? {
-        let head = try await description.read(at: 0, count: Int(min(64 << 10, description.byteCount)))
+        let head = try await description.read(at: 0, count: min(VMDKDescriptor.maximumByteCount, Int(clamping: description.byteCount)))
         guard head.starts(with: "# Disk DescriptorFile".utf8) else { return nil }
-        let text = String(decoding: head.prefix { $0 != 0 }, as: UTF8.self)
-        let lines = text.split(whereSeparator: \.isNewline).filter { $0.wholeMatch(of: /(?:RW|RDONLY|NOACCESS) [0-9]+ .*/) != nil }
-        guard !lines.isEmpty, text.firstMatch(of: /(?mi)^ *parentCID *= *ffffffff/) != nil else { return nil }
+        let descriptor = VMDKDescriptor(head)
+        let (lines, remedy) = (descriptor.extents, ImageRemedy(path: description.path, isPlainFile: isPlainFile))
+        guard !lines.isEmpty, descriptor.text.firstMatch(of: /(?mi)^ *parentCID *= *ffffffff/) != nil, descriptor.dependency(remedy) == nil
+        else { return nil }
         var parts: [Part] = []
         for line in lines {
             guard
@@ -51,7 +52,7 @@ enum PartedImage {
                 if let offset = part.flatOffset {
                     try await copy(part, file, from: offset, to: output) { progress(Double($0) / Double(total)) }
                 } else {
-                    try await copySparse(part, file, to: output) { progress(Double($0) / Double(total)) }
+                    try await copySparse(part, file, to: output, remedy) { progress(Double($0) / Double(total)) }
                 }
             }
             guard output.byteCount == start + part.byteCount else {
@@ -86,7 +87,7 @@ enum PartedImage {
     /// Its data lies in grains; a directory names tables, and they the place of each grain, in sectors. 0 stands for zeros, and so does 1 where the
     /// header says so.
     private static func copySparse(
-        _ part: Part, _ file: ReadFile, to output: TemporaryFile, progress: (UInt64) -> Void
+        _ part: Part, _ file: ReadFile, to output: TemporaryFile, _ remedy: ImageRemedy, progress: (UInt64) -> Void
     ) async throws {
         let head = try await file.read(at: 0, count: 512)
         let (flags, grain) = (head.little(UInt32.self, at: 8), head.little(UInt64.self, at: 20) &* 512)
@@ -95,9 +96,7 @@ enum PartedImage {
             perTable == 512,
             head.little(UInt64.self, at: 12) &* 512 >= part.byteCount, directory < 1 << 40
         else {
-            throw ImageProblem(
-                file.path,
-                "is a disk part in an unsupported format. Merge all parts: qemu-img convert -O qcow2 DISK.vmdk whole.qcow2")
+            throw ImageProblem(remedy.path, "has a part in an unsupported format, \(file.path). \(remedy.merge("vmdk"))")
         }
         let span = grain * perTable
         let count = (part.byteCount + span - 1) / span
