@@ -1,6 +1,32 @@
 extension AgentScript {
     /// The sequence of each command, and the entry point.
     static let commands = #"""
+        class ShutdownRequest:
+            """Asks a guest to shut down, and repeats the request, because a guest that is booting misses it."""
+            INTERVAL = 10
+            # Only a new command asks a guest agent that has started in the meantime.
+            COMMAND_TIMEOUT = 60
+
+            def __init__(self, vm, seconds, errors):
+                self.vm, self.deadline, self.errors = vm, time.monotonic() + seconds, errors
+                self.start_command()
+
+            def start_command(self):
+                self.sent_at = time.monotonic()
+                words = self.vm.shutdown_command(min(round(self.deadline - self.sent_at), self.COMMAND_TIMEOUT))
+                self.command = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=self.errors)
+
+            def repeat_if_due(self):
+                if time.monotonic() < self.sent_at + self.INTERVAL:
+                    return
+                if self.command.poll() is not None:
+                    return self.start_command()
+                # `qm shutdown` holds the VM's lock while it waits, so a second one would not reach the guest.
+                self.sent_at = time.monotonic()
+                # The monitor fails while QEMU exits.
+                with contextlib.suppress(Failure, OSError):
+                    self.vm.monitor({"execute": "system_powerdown"})
+
         class Transfer:
             """The commands that copy disks. Each returns whether the VM is off and the copy is exact."""
             def __init__(self, vm, tag, copy):
@@ -104,25 +130,24 @@ extension AgentScript {
             def shut_down(self, tracker, seconds, force):
                 confirm()
                 with tempfile.TemporaryFile() as errors:
-                    request = subprocess.Popen(
-                        self.vm.shutdown_command(seconds), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=errors)
+                    request = ShutdownRequest(self.vm, seconds, errors)
                     try:
-                        if self.wait_for_exit(tracker, seconds):
+                        if self.wait_for_exit(tracker, seconds, request.repeat_if_due):
                             return
                     finally:
                         # A waiting `qm shutdown` blocks the commands that unlock or stop the VM.
                         if tracker.is_running():
-                            request.terminate()
+                            request.command.terminate()
                     if force:
                         confirm()
                         self.vm.power_off()
                         if self.wait_for_exit(tracker, 60):
                             return send("note", text="The guest did not shut down within %d seconds, so Apus powered it off." % seconds)
                     errors.seek(0)
-                    text = "The guest did not shut down within %d seconds. %s" % (seconds, errors.read().decode(errors="replace"))
-                    raise Failure(text.strip(), "shutdownTimeout")
+                    lines = dict.fromkeys(errors.read().decode(errors="replace").splitlines())
+                    raise Failure(" ".join(["The guest did not shut down within %d seconds." % seconds, *lines]), "shutdownTimeout")
 
-            def wait_for_exit(self, tracker, seconds):
+            def wait_for_exit(self, tracker, seconds, while_connected=lambda: None):
                 deadline, check = time.monotonic() + seconds, 0
                 while tracker.is_running():
                     if time.monotonic() > deadline:
@@ -133,6 +158,7 @@ extension AgentScript {
                             tracker.check_logs()
                         with contextlib.suppress(BrokenPipeError):
                             send("progress", phase="shuttingDown", done=0, total=0)
+                            while_connected()
                         check = time.monotonic() + 1
                     time.sleep(0.005)
                 return True
