@@ -6,12 +6,13 @@ import Testing
 
 @Suite("The seed of a cloud image")
 struct CloudInitSeedTests {
-    private static func seed(_ cloudInit: CloudInit?) throws -> CloudInitSeed? {
-        let definition = VMDefinition(
+    private static func seed(_ cloudInit: CloudInit?, isWindows: Bool = false) throws -> CloudInitSeed? {
+        var definition = VMDefinition(
             name: try VMName("web1"), id: try #require(UUID(uuidString: "2C1F7A90-0000-4000-8000-000000000001")), memoryMiB: 64, vcpus: 1,
             cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios, disks: [],
             interfaces: [VMInterface(name: "lan", mac: try #require(MACAddress("52:54:00:12:34:56")), bridge: "br0")],
             cloudInit: cloudInit)
+        if isWindows { definition.guest = .windows }
         return CloudInitSeed(of: definition)
     }
 
@@ -56,6 +57,27 @@ struct CloudInitSeedTests {
         let image = try #require(try Self.seed(Self.full)).image
         let sum = try await Self.read(image, "sha256sum <").prefix(16)
         #expect(sum == "1f4a52b80f91af47")
+    }
+
+    @Test("Windows gets its keys as a list, and finds each file where an earlier version has it")
+    func windows() throws {
+        let (text, list) = (try #require(try Self.seed(Self.full)), try #require(try Self.seed(Self.full, isWindows: true)))
+        let head = "instance-id: 2c1f7a90-0000-4000-8000-000000000001\nlocal-hostname: 'web1'\n"
+        #expect(list.files[0].text == head + "public-keys:  \n- ssh-ed25519 AAAA it's \"me\"\n- ssh-rsa BBBB\n")
+        let changedSectors = Set(zip(text.image, list.image).enumerated().filter { $1.0 != $1.1 }.map { $0.offset / 2_048 })
+        #expect(changedSectors.count == 1 && text.image.count == list.image.count)
+    }
+
+    @Test("A key that YAML would misread is quoted", arguments: ["ssh-rsa B #1", "ssh-rsa B a: b", "ssh-rsa B a:", "ssh-rsa B "])
+    func quotedKey(key: String) throws {
+        #expect(try Self.seed(CloudInit(sshKeys: [key]), isWindows: true)?.files[0].text.hasSuffix("\n- '\(key)'\n") == true)
+    }
+
+    @Test("An imported guest keeps its instance ID, also one that looks like a number")
+    func instanceID() throws {
+        var cloudInit = CloudInit()
+        cloudInit.instanceID = "0123"
+        #expect(try Self.texts(cloudInit)["meta-data"]?.hasPrefix("instance-id: '0123'\n") == true)
     }
 
     @Test("The size does not tell how much is in it")

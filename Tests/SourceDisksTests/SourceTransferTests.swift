@@ -77,6 +77,30 @@ struct SourceTransferTests {
         }
     }
 
+    @Test("a cutover repeats its shutdown request, also while `qm shutdown` waits", arguments: [false, true])
+    func repeatedShutdown(commandWaits: Bool) async throws {
+        try await LabSourceHost.with(.proxmox) { host in
+            let stage = try await Stage(host)
+            try await host.run("qm start 100" + (commandWaits ? "; touch /run/wait" : ""))
+            let isRepeated = commandWaits ? "grep -q powerdown /run/qemu.log" : "sed -n 2p /run/shutdowns | grep -q keepActive"
+            let outcome = try await stage.cutOver(stop: "until \(isRepeated); do sleep 0.5; done; qm stop 100 --skiplock 1")
+            #expect(outcome.isFinal)
+            if commandWaits { #expect(try await host.run("wc -l </run/shutdowns") == "1") }
+        }
+    }
+
+    @Test("the description of a cloud-init VM has the data that Proxmox VE generates") func cloudInit() async throws {
+        try await LabSourceHost.with(.proxmox) { host in
+            let stage = try await Stage(host)
+            try await host.run("echo instance-id: a >/run/cloudinit.meta; echo version: 1 >/run/cloudinit.network")
+            let plain = try await stage.vm.describe()
+            #expect(plain.files.entries[plain.cloudInitPath] == nil)
+            try await host.run("qm set 100 --ide2 /dev/pve/vm-100-cloudinit,media=cdrom")
+            let found = try await stage.vm.describeGuestDisks()
+            #expect(found.files.entries[found.cloudInitPath]?.head == Data("instance-id: a\nversion: 1".utf8))
+        }
+    }
+
     @Test("a canceled cutover does not lock the source later") func canceledCutover() async throws {
         try await LabSourceHost.with(.proxmox) { host in
             let stage = try await Stage(host)

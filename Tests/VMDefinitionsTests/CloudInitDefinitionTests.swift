@@ -14,6 +14,20 @@ private func read(_ lines: String) throws -> CloudInit? {
 
 @Suite("cloudInit in a definition")
 struct CloudInitDefinitionTests {
+    @Test("An instance ID is written back, and a copy gets its own") func instanceID() throws {
+        let definition = try VMDefinitionFile.parse("name: a\nmemory: 1 GiB\ncloudInit: { instanceID: 0123 }", fileName: "m.yaml")
+        let written = try VMDefinitionFile.parse(VMDefinitionFile.yaml(of: definition), fileName: "m.yaml")
+        #expect(written.cloudInit?.instanceID == "0123" && written.level == ClusterState.outcomeLevel)
+        #expect(definition.copy(named: VMName(unchecked: "b")).cloudInit == CloudInit())
+    }
+
+    @Test("Only a Windows guest is warned that it ignores the account", arguments: [true, false])
+    func windowsAccount(isWindows: Bool) throws {
+        let head = "name: a\nmemory: 1 GiB\n" + (isWindows ? "guest: windows\n" : "")
+        #expect(try (VMDefinitionFile.parse(head + "cloudInit: { user: a }", fileName: "m.yaml").cloudInitWarning != nil) == isWindows)
+        #expect(try VMDefinitionFile.parse(head + "cloudInit: { keys: \(key) }", fileName: "m.yaml").cloudInitWarning == nil)
+    }
+
     @Test("Every field is read as people write it")
     func full() throws {
         let cloudInit = try read(
@@ -112,7 +126,11 @@ struct CloudInitDefinitionTests {
                 "keys: \(key)\nuserData: |\n  #cloud-config\n  users: [{name: a}]\n",
                 "7: cloudInit.userData: lists users without \"default\" (the image's default user), so no account would get the SSH keys."
             ),
-            ("key: a", "6: cloudInit: \"key\" is not a known field. Valid fields: user, keys, passwordHash, userData, network."),
+            (
+                "key: a",
+                "6: cloudInit: \"key\" is not a known field. Valid fields: user, keys, passwordHash, userData, network, instanceID."
+            ),
+            ("instanceID: ../a", "6: cloudInit.instanceID: \"../a\" is not a valid instance ID"),
             ("keys: hello", "6: cloudInit.keys: \"hello\" is not a public SSH key"),
             ("keys: \(key.prefix(60))", "6: cloudInit.keys: \"\(key.prefix(60))\" is not a complete SSH key"),
             ("keys: |\n  -----BEGIN OPENSSH PRIVATE KEY-----\n  secret\n", "6: cloudInit.keys: is a private key."),

@@ -45,7 +45,7 @@ struct ProxmoxTests {
         #expect(definition.disks.map(\.name) == ["scsi1", "scsi0"])
         #expect(definition.disks.map { $0.byteCount >> 30 } == [32, 200])
         #expect(machine.images == ["scsi1": "/srv/vm-100-disk-1.qcow2"])
-        #expect(machine.missingImages["scsi0"]?.contains("$(pvesm path local-lvm:vm-100-disk-2) vm-100-disk-2.qcow2") == true)
+        #expect(machine.missingImages["scsi0"]?.contains("$(pvesm path local-lvm:vm-100-disk-2)\" vm-100-disk-2.qcow2") == true)
         #expect(definition.interfaces.map(\.bridge) == ["vmbr0"])
         #expect(definition.interfaces.map(\.mac.description) == ["bc:24:11:2e:c5:4a"])
         for word in ["before-upgrade", "VLAN \"30\"", "hostpci0", "debian-12.iso", "Secure Boot"] {

@@ -96,6 +96,11 @@ export const seedForm = ({ cloudInit: seed }) => ({
  * @param {VMDefinition} basis
  */
 export function seedRequest(form, basis) {
-  const seed = { ...loginOf({ ...emptyCloudInit, ...form }), network: form.network.trim() ? form.network : undefined }
+  // Without its instance ID, an imported guest would be configured again.
+  const identity = basis.cloudInit?.instanceID ? { instanceID: basis.cloudInit.instanceID } : {}
+  const seed = { ...identity, ...loginOf({ ...emptyCloudInit, ...form }), network: form.network.trim() ? form.network : undefined }
   return { definition: { ...basis, cloudInit: form.isEnabled ? seed : undefined }, basis }
 }
+
+/** The hint for the account fields of a Windows guest. */
+export const windowsAccountHint = 'Windows ignores this field. Cloudbase-Init uses the account in its own configuration.'

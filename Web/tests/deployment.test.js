@@ -40,7 +40,7 @@ test('The boot order has all disks and drives, but only the listed adapters', ()
 })
 
 test('A cloud-init edit keeps the other settings, and a template stays a template', () => {
-  const cloudInit = { user: 'anna', passwordHash: '$6$a$b', sshKeys: ['a', 'b'], userData: '#!/bin/sh\n', network: 'version: 1\n' }
+  const cloudInit = { instanceID: 'iid-1', user: 'anna', passwordHash: '$6$a$b', sshKeys: ['a', 'b'], userData: '#!/bin/sh\n', network: 'version: 1\n' }
   const vm = { name: 'web', cloudInit }
   const form = { ...seedForm(vm), user: ' ben ' }
   assert.deepEqual(seedRequest(form, vm).definition.cloudInit, { ...cloudInit, user: 'ben' })

@@ -2,7 +2,7 @@ import { h, together, useState } from '../parts/element.js'
 import { CheckField, TextField } from '../parts/fields.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
-import { keyProblem, seedForm, seedRequest } from '../state/cloud-init.js'
+import { keyProblem, seedForm, seedRequest, windowsAccountHint } from '../state/cloud-init.js'
 import { wantedOf } from '../state/machine-change.js'
 import { order } from '../state/orders.js'
 import { pause } from '../state/pause.js'
@@ -43,6 +43,7 @@ function Editor({ vm, reload }) {
     })])
     go(pageOf('machines', name))
   }
+  const ignored = basis.guest === 'windows' ? windowsAccountHint : undefined
   const hidden = current().session?.seesSomeMachines ? ' Your role cannot see the stored value. An empty field keeps it.' : ''
   /** @param {Exclude<keyof typeof form, 'isEnabled'>} key @param {string} label @param {string} hint @param {number} [rows] */
   const field = (key, label, hint, rows) => h(TextField, {
@@ -57,9 +58,9 @@ function Editor({ vm, reload }) {
         : 'cloud-init applies these settings at the first boot. To apply them again, run "cloud-init clean" in the guest, shut down the VM and start it. This also replaces its SSH host keys.'),
       h(CheckField, { label: 'Use cloud-init', isOn: form.isEnabled, set: isEnabled => setForm({ ...form, isEnabled }) }),
       form.isEnabled && h('div.fields',
-        field('user', 'Guest account', 'Leave empty for the default account of the image.'),
+        field('user', 'Guest account', ignored ?? 'Leave empty for the default account of the image.'),
         field('keys', 'SSH public keys', 'One key on each line.', 3),
-        field('passwordHash', 'Password hash', `Create it with "openssl passwd -6".${hidden}`),
+        field('passwordHash', 'Password hash', ignored ?? `Create it with "openssl passwd -6".${hidden}`),
         field('network', 'Network configuration', 'Version 1 or 2, in YAML or JSON. Leave empty for DHCP.', 8),
         field('userData', 'User data', `Starts with #cloud-config, or is a script.${hidden}`, 8)),
       h(Problem, invalid ? { text: invalid } : { text: problem, reload })),

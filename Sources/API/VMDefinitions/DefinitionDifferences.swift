@@ -23,10 +23,11 @@ extension VMDefinition {
         func texts(_ seed: CloudInit?) -> [String?] {
             [
                 seed?.user, seed?.passwordHash, seed.flatMap { $0.sshKeys.isEmpty ? nil : $0.sshKeys.joined(separator: "\n") },
-                seed?.userData, seed?.network,
+                seed?.userData, seed?.network, seed?.instanceID,
             ]
         }
-        let fields = zip(["user", "passwordHash", "keys", "userData", "network"], zip(texts(cloudInit), texts(earlier.cloudInit)))
+        let fields = zip(
+            ["user", "passwordHash", "keys", "userData", "network", "instanceID"], zip(texts(cloudInit), texts(earlier.cloudInit)))
         let changed = fields.compactMap { name, texts -> String? in
             Self.difference("cloudInit.\(name)", texts.0, texts.1)
         }
@@ -79,6 +80,7 @@ extension VMDefinition {
         copy.name = name
         copy.id = id
         copy.isTemplate = nil
+        copy.cloudInit?.instanceID = nil
         var network = cloudInit?.network
         for (index, interface) in interfaces.enumerated() {
             copy.interfaces[index].mac = .derived(machine: id, adapter: interface.name)

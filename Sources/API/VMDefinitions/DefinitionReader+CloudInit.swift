@@ -5,14 +5,17 @@ extension DefinitionReader {
     /// What a cloud image is told at its first start.
     mutating func cloudInit(_ node: Node) -> CloudInit? {
         let path = "cloudInit"
-        guard let fields = fields(of: node, path: path, allowed: ["user", "keys", "passwordHash", "userData", "network"]) else {
+        guard let fields = fields(of: node, path: path, allowed: ["user", "keys", "passwordHash", "userData", "network", "instanceID"])
+        else {
             return nil
         }
-        return CloudInit(
+        var seed = CloudInit(
             user: text(fields, "user", in: path), passwordHash: text(fields, "passwordHash", in: path),
             sshKeys: fields["keys"].map { keys($0, path: path + ".keys") } ?? [],
             userData: fields["userData"].flatMap { userData($0, path: path + ".userData") },
             network: fields["network"].flatMap { network($0, path: path + ".network") })
+        seed.instanceID = text(fields, "instanceID", in: path)
+        return seed
     }
 
     /// One key, a list of them, or the lines of an `authorized_keys` file.

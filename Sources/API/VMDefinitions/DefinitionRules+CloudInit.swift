@@ -25,6 +25,7 @@ extension DefinitionRules {
                 """)
             return problems
         }
+        add(".instanceID", cloudInit.instanceID.flatMap(instanceIDProblem))
         add(".user", cloudInit.user.flatMap(userProblem))
         add(".passwordHash", cloudInit.passwordHash.flatMap { hashProblem($0, user: cloudInit.user) })
         for problem in cloudInit.sshKeys.lazy.compactMap(keyProblem).prefix(20) { add(".keys", problem) }
@@ -38,6 +39,12 @@ extension DefinitionRules {
     /// The forms of OpenSSH, PEM and PuTTY.
     package static func holdsPrivateKey(_ text: String) -> Bool {
         text.contains("PRIVATE KEY-----") || text.contains("PuTTY-User-Key-File-")
+    }
+
+    /// cloud-init uses the ID as the name of a directory.
+    private static func instanceIDProblem(_ id: String) -> String? {
+        id.wholeMatch(of: /[A-Za-z0-9][A-Za-z0-9._-]{0,127}/) != nil
+            ? nil : "\(quoted(id)) is not a valid instance ID. Use the output of `cloud-init query instance_id` in the guest."
     }
 
     /// What Debian's `adduser` takes.

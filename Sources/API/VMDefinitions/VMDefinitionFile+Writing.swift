@@ -74,6 +74,7 @@ extension VMDefinitionFile {
 
     private static func lines(of cloudInit: CloudInit) -> [String] {
         var lines: [String] = []
+        if let id = cloudInit.instanceID { lines.append("  instanceID: \(doubleQuoted(id))") }
         if let user = cloudInit.user { lines.append("  user: \(plain(user))") }
         if let hash = cloudInit.passwordHash { lines.append("  passwordHash: \(doubleQuoted(hash))") }
         if !cloudInit.sshKeys.isEmpty { lines.append("  keys:") }

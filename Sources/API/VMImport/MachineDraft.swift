@@ -182,6 +182,7 @@ struct MachineDraft {
                 allowed = more
             }
         }
+        add("The cloud-init instance ID") { $0.instanceID = all.instanceID }
         add("The cloud-init password") { $0.passwordHash = all.passwordHash }
         for key in all.sshKeys { add("A cloud-init SSH key") { $0.sshKeys.append(key) } }
         add("The cloud-init user data") { $0.userData = all.userData }

@@ -27,7 +27,7 @@ enum ProxmoxConfiguration {
         processor(options["cpu"], &draft)
         addDisks(options, &draft, in: files)
         addAdapters(options, &draft)
-        draft.cloudInit = cloudInit(options, &draft.leftOut)
+        draft.cloudInit = try cloudInit(options, path, in: files, &draft.leftOut)
         draft.describe(notes + [options["description"]])
         remark(on: options, sections, &draft)
         return draft
@@ -99,8 +99,7 @@ enum ProxmoxConfiguration {
             let properties = properties(value)
             let volume = properties["file"] ?? ""
             guard properties["media"] != "cdrom" else {
-                // With `cloudinit` in its name it is what ``cloudInit(_:_:)`` makes anew.
-                if volume != "none", !volume.hasSuffix("cloudinit") {
+                if volume != "none", !isCloudInitDrive(volume) {
                     draft.leftOut.append(Remarks.cdDrive(key, volume))
                 }
                 continue
@@ -151,11 +150,10 @@ enum ProxmoxConfiguration {
         for file in [target, copy] + [".qcow2", ".raw", ".vmdk", ".img"].map({ stem + $0 }) {
             if let found = files.find(file, beside: description) { return .at(found) }
         }
-        let file = shellWord(target)
         return .missing(
             """
             The disk is the Proxmox volume \(quoted(volume)). Shut down the VM, then convert the volume to a file on the Proxmox \
-            host: qemu-img convert -p -O qcow2 $(pvesm path \(shellWord(volume))) \(file). \
+            host: `\(DiskCommands.copy(proxmoxVolume: volume, to: target))`. \
             \(files.cure(for: name, at: nil, beside: description))
             """)
     }

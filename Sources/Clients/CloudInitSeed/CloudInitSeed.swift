@@ -33,14 +33,23 @@ public struct CloudInitSeed: Hashable, Sendable {
     /// same field in what the administrator wrote would replace them.
     private static func metadata(of definition: VMDefinition, keys: [String]) -> String {
         // A new instance ID makes cloud-init begin anew, so it must be the machine's for ever.
-        var text = """
-            instance-id: \(definition.id.uuidString.lowercased())
+        let text = """
+            instance-id: \(definition.cloudInit?.instanceID.map(quoted) ?? definition.id.uuidString.lowercased())
             local-hostname: \(quoted(definition.name.rawValue))
 
             """
         let lines = keys.flatMap { $0.split(whereSeparator: \.isNewline) }
-        if !lines.isEmpty { text += "public-keys: |\n" + lines.map { "  \($0)\n" }.joined() }
-        return text
+        guard !lines.isEmpty else { return text }
+        guard definition.guest == .windows else { return text + "public-keys: |\n" + lines.map { "  \($0)\n" }.joined() }
+        // Cloudbase-Init accepts only a list. It has the length of the text above, which earlier versions also write for Windows, so a
+        // guest that migrates between versions finds each file at the same place.
+        return text + "public-keys:  \n" + lines.map { "- \(isPlain($0) ? String($0) : quoted(String($0)))\n" }.joined()
+    }
+
+    /// Whether YAML reads a key without quotes as it is written.
+    private static func isPlain(_ key: Substring) -> Bool {
+        key.first?.isLetter == true && key.last != ":" && key.last != " " && !key.contains("\t") && !key.contains(": ")
+            && !key.contains(" #")
     }
 
     /// Whose the keys and the password are; nil for the image's own user. As `vendor-data`, which is merged below `user-data` of any kind,

@@ -16,7 +16,7 @@ extension SourceVM {
         }
         // The agent has activated any inactive logical volumes.
         if sizes.keys.contains(where: { found.files.entries[$0] == nil }) { found = try await describe() }
-        for (path, var entry) in found.files.entries where path != found.path {
+        for (path, var entry) in found.files.entries where path != found.path && path != found.cloudInitPath {
             entry.byteCount = sizes[path] ?? 0
             (entry.head, entry.tail) = (Data(count: 512), Data(count: 512))
             found.files.entries[path] = entry.byteCount > 0 ? entry : nil

@@ -9,6 +9,8 @@ extension SourceVM {
         public var files: Files
         /// What the administrator should know before a warm import.
         public var warnings: [String] = []
+        /// The path in ``files`` of the cloud-init data that Proxmox VE generates for the VM.
+        public var cloudInitPath: String { path + ".cloudinit" }
     }
 
     /// What an import plan needs to know about files on the source host.
@@ -59,6 +61,10 @@ extension SourceVM {
         }
         let bytes = Data(configuration.utf8)
         found.files.entries[found.path] = .init(identity: found.path, byteCount: UInt64(bytes.count), change: "", head: bytes, tail: Data())
+        if let data = output.records.first(where: { $0.kind == "cloudinit" })?.data(0) {
+            let path = found.cloudInitPath
+            found.files.entries[path] = .init(identity: path, byteCount: UInt64(data.count), change: "", head: data, tail: Data())
+        }
         return found
     }
 
@@ -117,6 +123,10 @@ extension SourceVM {
             disk "$path"
           done
           record description "$file" "$(cat "$file")"
+          # The instance ID and the default DNS settings are not in the configuration.
+          if sed '/^\[/,$d' "$file" | grep -Eq '^(ide|sata|scsi)[0-9]+:.*[-:]cloudinit'; then
+            record cloudinit "$(qm cloudinit dump "$id" meta; qm cloudinit dump "$id" network)"
+          fi
         elif command -v virsh >/dev/null; then
           echo VMs on that host: $(virsh list --all --name) >&2
         else

@@ -17,12 +17,14 @@ struct ImportPlanner: Sendable {
 
     let access: SourceAccess
     let node: NodeName
+    /// The configuration level of the cluster; nil with a static node list.
+    var level: @Sendable () async -> Int? = { nil }
 
     func plan(_ request: ImportRequest) async throws -> Plan {
-        guard let vm = try access.vm(at: request.source) else { return try planFile(request) }
+        guard let vm = try access.vm(at: request.source) else { return try await planFile(request) }
         try await access.publicKey()
         let source = try await vm.describeGuestDisks()
-        let machine = try convert(source.path, in: source.files, request)
+        let machine = try await convert(source.path, in: source.files, request)
         // A transfer has one target for each source path, so the second disk would stay empty.
         guard Set(machine.images.values).count == machine.images.count else {
             throw APIError(.refused, "Two disks of \(vm.name) use the same image. Detach one of them on the source host.", node: node)
@@ -43,20 +45,20 @@ struct ImportPlanner: Sendable {
         return plan
     }
 
-    private func planFile(_ request: ImportRequest) throws -> Plan {
+    private func planFile(_ request: ImportRequest) async throws -> Plan {
         guard request.source.hasPrefix("/") else {
             throw APIError(.invalid, "Specify the source as ssh://USER@HOST/VM, or as an absolute path on \(node).", node: node)
         }
         guard request.isWarm != true else {
             throw APIError(.invalid, "A warm import needs a libvirt or Proxmox VE host. Specify ssh://USER@HOST/VM.", node: node)
         }
-        let machine = try convert(request.source, in: LocalFiles(), request)
+        let machine = try await convert(request.source, in: LocalFiles(), request)
         var plan = Plan(.file, machine, request)
         (plan.creation.images, plan.creation.originals) = (machine.images, machine.originals)
         return plan
     }
 
-    private func convert(_ path: String, in files: some SourceFiles, _ request: ImportRequest) throws -> ImportedMachine {
+    private func convert(_ path: String, in files: some SourceFiles, _ request: ImportRequest) async throws -> ImportedMachine {
         var choices = ImportChoices()
         (choices.name, choices.memoryMiB, choices.vcpus) = (request.name, request.memoryMiB, request.vcpus)
         (choices.diskBus, choices.adapterModel) = (request.diskBus, request.adapterModel)
@@ -65,7 +67,9 @@ struct ImportPlanner: Sendable {
         let unmapped = try MachineImport.machine(at: path, in: files, choices: choices)
         // Clients send one mapping for several VMs.
         choices.bridges = (request.bridges ?? [:]).filter { unmapped.networks.contains($0.key) }
-        return choices.bridges.isEmpty ? unmapped : try MachineImport.machine(at: path, in: files, choices: choices)
+        var machine = choices.bridges.isEmpty ? unmapped : try MachineImport.machine(at: path, in: files, choices: choices)
+        machine.limitCloudInit(toLevel: await level())
+        return machine
     }
 }
 

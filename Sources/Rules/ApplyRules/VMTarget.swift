@@ -76,6 +76,7 @@ extension VMDefinition {
             cdroms?.append(drive)
         }
         if !source.has("cloudInit.passwordHash"), cloudInit?.user != nil { cloudInit?.passwordHash = old.cloudInit?.passwordHash }
+        if !source.has("cloudInit.instanceID") { cloudInit?.instanceID = old.cloudInit?.instanceID }
         if !source.has("cloudInit.userData") { cloudInit?.userData = old.cloudInit?.userData }
         self = keepingPlaces(of: running, old)
     }

@@ -69,6 +69,7 @@ struct DeployTemplate: RemoteCommand {
             let list = abbreviatedList(withoutLogin.map(\.machine.name.rawValue))
             Console.warn(["No SSH key or password is set for \(list). You can log in only if the template's disk has an account."])
         }
+        if let warning = created.first?.machine.definition.cloudInitWarning { Console.warn([warning]) }
         try show(created) {
             var table = Table("NAME", "STATE", "NODE", "STATIC ADDRESS")
             for (status, vm) in zip(created, request.vms) {

@@ -84,12 +84,21 @@ struct ImportMachine: RemoteCommand {
         }
     }
 
+    private func limitCloudInit(of machine: inout ImportedMachine, asking client: NodeClient) async {
+        guard !dryRun, machine.definition.cloudInit?.instanceID != nil else { return }
+        do { machine.limitCloudInit(toLevel: try await client.clusterStatus().configurationLevel) } catch {
+            // A node with a static node list refuses the request. The import itself reports other errors.
+            if error.code == .refused { machine.limitCloudInit(toLevel: nil) }
+        }
+    }
+
     private func importVM(asking client: NodeClient) async throws {
         let source = try SourceVM(file, access: .interactive)
         if try await runOnNode(from: source, asking: client) { return }
         if let source { return try await run(from: source, asking: client) }
         let path = URL(fileURLWithPath: file).path
         var machine = try Self.machine(at: path, in: LocalFiles(), try choices())
+        await limitCloudInit(of: &machine, asking: client)
         if connection.node != nil {
             // Another node opens its own files, whatever lies here under the same path.
             forget(found(machine), of: &machine) {
@@ -128,6 +137,7 @@ struct ImportMachine: RemoteCommand {
         }
         let found = try await host.describe()
         var machine = try Self.machine(at: found.path, in: found.files, try choices())
+        await limitCloudInit(of: &machine, asking: client)
         let remote = self.found(machine)
         for (name, path) in remote.sorted(by: { $0.key < $1.key }) where found.files.entries[path]?.change.isEmpty == true {
             machine.leftOut.append(

@@ -190,6 +190,7 @@ struct VMCommand: AsyncParsableCommand {
                 seed.userData.map { _ in "userData" }, seed.network.map { _ in "the network configuration" },
             ].compactMap(\.self)
             return "sets " + (parts.isEmpty ? "the host name" : parts.joined(separator: ", "))
+                + (seed.instanceID.map { "; instance ID \($0)" } ?? "")
         }
 
         private static func hotAddLimits(_ definition: VMDefinition) -> String? {

@@ -14,6 +14,8 @@ public struct CloudInit: Hashable, Sendable, Codable {
     /// Network configuration as cloud-init reads it, version 1 or 2, in YAML. For the MAC address of an adapter its ``VMInterface/name``
     /// may stand. Nil for what the image does by itself, which is DHCP.
     public var network: String?
+    /// The instance ID that an imported guest already has; nil for the VM's UUID. With another ID, cloud-init configures the guest again.
+    public var instanceID: String?
 
     public init(
         user: String? = nil, passwordHash: String? = nil, sshKeys: [String] = [], userData: String? = nil, network: String? = nil
@@ -23,5 +25,14 @@ public struct CloudInit: Hashable, Sendable, Codable {
         self.sshKeys = sshKeys
         self.userData = userData
         self.network = network
+    }
+}
+
+extension VMDefinition {
+    /// The settings in ``cloudInit`` that a Windows guest ignores, with the remedy; nil if there are none.
+    public var cloudInitWarning: String? {
+        guard guest == .windows, let cloudInit, cloudInit.user != nil || cloudInit.passwordHash != nil else { return nil }
+        return "Cloudbase-Init, the cloud-init of Windows, ignores the account name and the password hash. It adds the SSH keys to the "
+            + "account that `username` in cloudbase-init.conf names. To create another account, list it under `users` in the user data."
     }
 }

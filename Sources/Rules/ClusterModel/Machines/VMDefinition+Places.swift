@@ -53,7 +53,7 @@ extension VMDefinition {
 
     /// The least ``ClusterCommand/level`` at which every node keeps all of it.
     public var level: Int {
-        if secureBoot != nil || tpm != nil { return ClusterState.outcomeLevel }
+        if secureBoot != nil || tpm != nil || cloudInit?.instanceID != nil { return ClusterState.outcomeLevel }
         if hasDeviceModels { return ClusterState.hardwareLevel }
         if maxMemoryMiB != nil || maxVCPUs != nil { return ClusterState.hardwareLevel }
         if isTemplate != nil || hasNetworkBoot { return ClusterState.hardwareLevel }
