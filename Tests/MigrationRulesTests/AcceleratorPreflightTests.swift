@@ -15,7 +15,9 @@ struct AcceleratorPreflightTests {
         return facts
     }
 
-    private static func check(running: Acceleration, from source: NodeFacts, to destination: NodeFacts) -> [String] {
+    private static func check(
+        running: Acceleration, from source: NodeFacts, to destination: NodeFacts, isEnlarged: Bool = false
+    ) -> [String] {
         let definition = VMDefinition(
             name: VMName(unchecked: "web"), id: UUID(), memoryMiB: 512, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
             firmware: .bios, disks: [], interfaces: [])
@@ -25,7 +27,7 @@ struct AcceleratorPreflightTests {
             of: MigrationOrder(vm: machine.name, destination: destination.node, kind: .live),
             given: PreflightFacts(
                 machine: machine, state: .running, owner: source.node, source: source, destination: destination, machinesOnDestination: [],
-                isMigrating: false, acceleration: running))
+                isMigrating: false, acceleration: running, hasEnlargedQueues: isEnlarged))
     }
 
     @Test func followsTheVM() {
@@ -42,6 +44,24 @@ struct AcceleratorPreflightTests {
         blind.disks = []
         let reasons = Self.check(running: .kvm, from: Self.node("n1", .kvm), to: blind)
         #expect(reasons.count == 1 && reasons.allSatisfy { $0.hasPrefix("n2 cannot access shared disk d.") }, "\(reasons)")
+    }
+
+    @Test(
+        "The queues of the running VM decide whether it can migrate to a QEMU version",
+        arguments: [("7.2.22", false), ("10.0.13", false), ("11.0.4", false), ("", false), ("11.1.0", true), ("12.0.0", true)])
+    func enlargedQueues(version: String, rejects: Bool) {
+        var (source, destination) = (Self.node("n1", .kvm), Self.node("n2", .kvm))
+        (source.qemuVersion, destination.qemuVersion) = ("10.0.13", version)
+        #expect(Self.check(running: .kvm, from: source, to: destination).isEmpty)
+        let reasons = Self.check(running: .kvm, from: source, to: destination, isEnlarged: true)
+        #expect(reasons.map { $0.contains("Stop the VM and start it on n2") } == (rejects ? [true] : []))
+
+        var image = MemoryImage(
+            extent: "memory.1", byteCount: 1, checksum: "", savedAt: WallTime(milliseconds: 0), hardware: [:], layout: 1,
+            acceleration: .kvm, cpuVendor: nil)
+        #expect(image.obstacle(on: destination) == nil)
+        image.hasEnlargedQueues = true
+        #expect((image.obstacle(on: destination) != nil) == rejects)
     }
 
     @Test func failedKVM() {

@@ -61,6 +61,14 @@ struct HostUpdateTests {
         #expect(HostPackages.missingPath(since: before, now: ["naa.1": 4, "t10.A B": 2]) == nil)
     }
 
+    @Test("The version of QEMU that is due is read from apt's plan")
+    func qemuVersion() {
+        let other = "Inst qemu-system-x86-xen [1:10.0.13+ds-0] (1:10.0.14+ds-1 Debian:13.1/stable [amd64])\n"
+        let qemu = "Inst qemu-system-x86 [1:10.0.13+ds-0+deb13u1] (1:11.1.4+ds-1~bpo13+2 Debian Backports:stable-backports [amd64]) []\n"
+        #expect(HostPackages.qemuVersion(inPlan: other + qemu) == "11.1.4")
+        #expect(HostPackages.qemuVersion(inPlan: other) == nil)
+    }
+
     @Test("A host with nothing to install says so")
     func nothingDue() throws {
         #expect(try run("look", apt: "exit 0").phase == "7 current\n")

@@ -69,6 +69,10 @@ struct HypervisorTests {
         #expect(first.vhostNet.problem == "node.yaml has `vhostNet: false`")
         try host.installQEMU(build: 2)
         try host.set("slow", true)
+        #expect(first.needsRefresh, "the running service must learn the new version")
+        try await first.refresh()
+        #expect(first.status.isKVMWorking && !first.needsRefresh)
+        try host.installQEMU(build: 3)
         #expect(try await host.start(.auto, timeout: .milliseconds(100)).status.isKVMWorking)
     }
 

@@ -844,7 +844,7 @@ interface VMDefinition {
   boot?: string[]  // Boot order: disk names, cdrom and network.ADAPTER. Disks and drives that are not listed follow.
   cdroms?: CDROMDrive[]  // CD-ROM drives. Absent for none.
   clock?: 'utc' | 'local'  // Time base of the hardware clock at startup. Absent for the default of the guest operating system.
-  cloudInit?: { network?: string, passwordHash?: string, sshKeys: string[], user?: string, userData?: string }  // Settings that cloud-init applies at the first boot of a cloud image.
+  cloudInit?: { instanceID?: string, network?: string, passwordHash?: string, sshKeys: string[], user?: string, userData?: string }  // Settings that cloud-init applies at the first boot of a cloud image.
   cpuFeatures?: string[]  // CPU features to add to the model, by their QEMU names.
   cpuModel: string  // QEMU CPU model, for example EPYC-Rome. In a request, best selects the best model that all nodes support.
   description?: string  // Free-text description of the VM.
@@ -915,6 +915,7 @@ interface VMStatus {
   generationID?: string  // VM generation ID. It changes when the VM is rolled back or copied. Absent if the guest has no such device.
   guest?: GuestInfo  // What the running guest reports. The guest controls these values, so treat them as untrusted.
   guestRequests?: { isThawPending?: boolean, shutdown?: 'stop' | 'restart' | 'drain', shutdownExpiresAt?: string }  // Shutdown and thaw requests that the guest has not completed.
+  hasEnlargedQueues?: boolean  // True if the running VM cannot migrate to QEMU 11.1 or later without a restart. Otherwise absent.
   isPausedByUser?: boolean  // True if a user has paused the VM. Otherwise absent.
   machine: VirtualMachine
   namedAt?: string

@@ -50,7 +50,8 @@ extension FailoverCoordinator {
             )
         }
         let leaving = staying.filter { $0.policy?.departure != .stop }.sorted { $0.name < $1.name }
-        let failures = await migrate(leaving, off: node, state, history: migrations.compactMap(\.record))
+        let enlarged = Set(running.filter { $0.hasEnlargedQueues == true }.map(\.machine.name))
+        let failures = await migrate(leaving, enlarged: enlarged, off: node, state, history: migrations.compactMap(\.record))
         // A host that shuts down stops the guests that remain.
         guard !failures.isEmpty, underWay.isEmpty, node.isRestarting != true else {
             failedDrains[node.id] = nil
@@ -68,10 +69,10 @@ extension FailoverCoordinator {
     ///
     /// - Returns: The reason for each VM that the drain has given up on; empty while it is still trying another VM.
     private func migrate(
-        _ machines: [ClusterMachine], off node: ClusterNode, _ state: ClusterState, history: [MigrationRecord]
+        _ machines: [ClusterMachine], enlarged: Set<VMName>, off node: ClusterNode, _ state: ClusterState, history: [MigrationRecord]
     ) async -> [String] {
         let request = DrainRequest(for: node.id, in: state)
-        let placement = place(machines, on: await facts(state), beside: state.machines.values)
+        let placement = placeMigrations(machines, enlarged: enlarged, on: await facts(state), in: state)
         var failures: [String] = []
         var isTrying = false
         for machine in machines {

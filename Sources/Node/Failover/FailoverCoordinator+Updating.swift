@@ -12,7 +12,7 @@ extension FailoverCoordinator {
         guard let state = await log.stateToLead(), let update = state.update, update.isUnderWay,
             let node = update.nodes.first.flatMap({ state.nodes[$0] })
         else {
-            (updating, cephWait) = (nil, CephWait())
+            (updating, cephWait, qemuWarning) = (nil, CephWait(), nil)
             return
         }
         // A step repeats until the host has accepted it.
@@ -24,7 +24,10 @@ extension FailoverCoordinator {
         let progress = isReachable ? try? await nodes.hostUpdate(of: node.name) : nil
         var step = UpdateStep(
             for: node, progress, hasMachines: await hasMachines(node, state), in: update,
-            isReturning: state.machines.values.contains { $0.isReturning == true && $0.desired == .running })
+            isReturning: await awaitsFailback(state))
+        if step == .drain || step == .order(.install), let reason = await qemuObstacle(to: node, progress, state) {
+            step = .stop(because: reason)
+        }
         if step == .finish, let trouble = await trouble(with: node, state) { step = .wait(for: trouble) }
         if let failure = failedDrains[node.id], failure.request == DrainRequest(for: node.id, in: state) {
             step = .stop(because: "\(DrainRequest.failureMessage(for: node.name)) \(failure.reason)")

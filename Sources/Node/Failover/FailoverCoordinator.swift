@@ -40,6 +40,8 @@ package actor FailoverCoordinator {
     var updating: (step: UpdateStep, since: Duration)?
     var updateProgress: UpdateProgress?
     var cephWait = CephWait()
+    /// The last warning of the update in progress about a new QEMU version.
+    var qemuWarning: String?
     /// Since when each node has accepted VMs, as far as this leader has seen.
     var wellSince: [NodeID: Duration] = [:]
     private var quarantine = QuarantineTimer()

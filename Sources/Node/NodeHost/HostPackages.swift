@@ -11,6 +11,7 @@ import Processes
 /// - `order`: what is to be done, while it is not.
 /// - `phase`: how far that is.
 /// - `log`, `outlook`: what happened, and what a look has found out about the next release.
+/// - `plan`: the packages that are due.
 package struct HostPackages: HostOperations {
     private static let program = "/usr/lib/apus/host-update"
     private static let unit = "apus-host-update.service"
@@ -39,6 +40,7 @@ package struct HostPackages: HostOperations {
             host.outlook = UpgradeOutlook(reading: outlook)
             if host.outlook == nil { (host.phase, host.problem) = (.failed, "Cannot parse \(folder)/outlook on \(node).") }
         }
+        if host.phase == .due { host.dueQEMUVersion = text("plan").flatMap(Self.qemuVersion) }
         if host.phase == .installed {
             let before = text("failed-services")?.split(separator: "\n").map(String.init) ?? []
             host.failedServices = try await failedServices().filter { !before.contains($0) }
@@ -79,6 +81,12 @@ package struct HostPackages: HostOperations {
         }
         let answer = try await run(words)
         guard answer.isSuccess else { throw APIError(.failed, "\(words[0]) failed on \(node): \(answer.text)", node: node) }
+    }
+
+    /// The upstream version of QEMU that the output of `apt-get -s` installs; nil if it installs none.
+    static func qemuVersion(inPlan plan: String) -> String? {
+        guard let line = plan.split(separator: "\n").first(where: { $0.hasPrefix("Inst qemu-system-x86 ") }) else { return nil }
+        return line.firstMatch(of: /\((?:[0-9]+:)?([0-9]+(?:\.[0-9]+)+)/).map { String($0.1) }
     }
 
     /// The number of working paths of each shared disk, by its worldwide name.

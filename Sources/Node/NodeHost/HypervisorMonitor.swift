@@ -6,7 +6,7 @@ import Membership
 import NodeContext
 import QEMU
 
-/// Probes KVM again while it does not work, and reports when it fails or recovers.
+/// Probes the host again after an update of QEMU and while KVM does not work, and reports when KVM fails or recovers.
 package struct HypervisorMonitor: Sendable {
     package let hypervisor: Hypervisor
     package let node: NodeName

@@ -22,6 +22,8 @@ package actor GuestPoller {
     private var unreportedResources: UnusedResources?
     /// The latest report.
     package private(set) var info: GuestInfo
+    /// Whether the VM has enlarged ``VirtioQueues``; nil until it is read after a start or a reset.
+    package private(set) var hasEnlargedQueues: Bool?
 
     init(monitor: QMPClient, process: MachineProcess, logger: Logger) {
         (self.monitor, self.process, self.logger) = (monitor, process, logger)
@@ -44,6 +46,7 @@ package actor GuestPoller {
         case .stop, .migration: cancel()
         case .resume: hotAddCheck.postpone(until: now + HotAddCheck.gracePeriod)
         case .reset:
+            hasEnlargedQueues = nil
             hotAddCheck.postpone(until: now + GuestPollSchedule.bootPeriod)
             replace(with: GuestInfo(startedAt: Date()))
             schedule.guestChanged(at: now)
@@ -66,6 +69,7 @@ package actor GuestPoller {
                 try await pollAgent(definition)
                 try await pollBalloon(definition)
                 if checksHotAdd { try await checkHotAdd(definition) }
+                if hasEnlargedQueues == nil { await readQueues() }
             } catch {
                 // The controller reports an unresponsive QEMU.
                 logger.debug("failed to poll the guest", metadata: ["error": "\(error)"])
@@ -73,6 +77,15 @@ package actor GuestPoller {
             schedule.polled(at: now, hasAddress: !info.addresses(of: definition).isEmpty)
             task = nil
         }
+    }
+
+    /// Updates and returns ``hasEnlargedQueues``. If QEMU does not tell, the last result stays, and QEMU itself rejects a migration.
+    @discardableResult
+    package func readQueues() async -> Bool {
+        do { hasEnlargedQueues = try await monitor.hasEnlargedQueues() } catch {
+            logger.info("failed to read the sizes of the virtio queues", metadata: ["error": "\(error)"])
+        }
+        return hasEnlargedQueues == true
     }
 
     /// Returns the hot-added resources that the guest ignores, once after each change.

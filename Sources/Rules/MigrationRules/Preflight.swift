@@ -15,11 +15,15 @@ public struct PreflightFacts: Hashable, Sendable {
     public var layout: HardwareLayout?
     /// The accelerator of the running VM. It can differ from the one that its node uses for new VMs.
     public var acceleration: Acceleration
+    /// Whether the running VM has enlarged ``VirtioQueues``.
+    public var hasEnlargedQueues: Bool
 
     public init(
         machine: VirtualMachine, state: VMRunState, owner: NodeName?, source: NodeFacts, destination: NodeFacts,
-        machinesOnDestination: [VMName], isMigrating: Bool, layout: HardwareLayout? = nil, acceleration: Acceleration? = nil
+        machinesOnDestination: [VMName], isMigrating: Bool, layout: HardwareLayout? = nil, acceleration: Acceleration? = nil,
+        hasEnlargedQueues: Bool = false
     ) {
+        self.hasEnlargedQueues = hasEnlargedQueues
         self.acceleration = acceleration ?? source.acceleration
         self.machine = machine
         self.state = state
@@ -56,7 +60,8 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
     let definition = facts.machine.definition
     if facts.state == .ioError, let obstacle = definition.failedRequestObstacle { reasons.append(obstacle) }
     let guest = RunningGuest(
-        host: facts.source.node, layout: facts.layout?.rawValue, acceleration: facts.acceleration, cpuVendor: facts.source.cpuVendor)
+        host: facts.source.node, layout: facts.layout?.rawValue, acceleration: facts.acceleration, cpuVendor: facts.source.cpuVendor,
+        hasEnlargedQueues: facts.hasEnlargedQueues)
     reasons += refusals(toRun: definition, as: guest, on: facts.destination, named: destination.rawValue)
     if order.postCopy {
         for node in [facts.source, facts.destination] where !node.acceptsPostCopy {
@@ -84,8 +89,11 @@ public struct RunningGuest: Hashable, Sendable, Codable {
     public var layout: Int?
     public var acceleration: Acceleration
     public var cpuVendor: String?
+    /// Whether it has enlarged ``VirtioQueues``; nil from an older version.
+    public var hasEnlargedQueues: Bool?
 
-    public init(host: NodeName, layout: Int?, acceleration: Acceleration, cpuVendor: String?) {
+    public init(host: NodeName, layout: Int?, acceleration: Acceleration, cpuVendor: String?, hasEnlargedQueues: Bool? = nil) {
+        self.hasEnlargedQueues = hasEnlargedQueues
         (self.host, self.layout, self.acceleration, self.cpuVendor) = (host, layout, acceleration, cpuVendor)
     }
 }
@@ -103,6 +111,11 @@ public func refusals(toRun definition: VMDefinition, as guest: RunningGuest?, on
     }
     if let layout = guest?.layout, !(node.layouts ?? [1]).contains(layout) {
         reasons.append(unknownDevices(of: vm, on: destination))
+    }
+    if guest?.hasEnlargedQueues == true, VirtioQueues.areRejected(byQEMU: node.qemuVersion) {
+        reasons.append(
+            VirtioQueues.refusal(of: vm, on: destination, qemuVersion: node.qemuVersion)
+                + " Stop the VM and start it on \(destination). This is needed only once.")
     }
     if let obstacle = node.cpuObstacle(for: definition) {
         let remedy =

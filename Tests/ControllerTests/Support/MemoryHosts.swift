@@ -31,6 +31,10 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
         var sentBytes: UInt64 = 0
         /// The pass in which the other migrations have failed.
         var failingPass = 1
+        var qemuVersions: [NodeName: String] = [:]
+        /// The version of QEMU that an update installs.
+        var dueQEMUVersion: String?
+        var withEnlargedQueues: Set<VMName> = []
     }
 
     private let log: MemoryLog
@@ -49,7 +53,8 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
 
     func facts(of node: NodeName) -> NodeFacts {
         NodeFacts(
-            node: node, apusVersion: "1", qemuVersion: "7", acceleration: .kvm, accelerationEvidence: "", machineTypes: ["pc-q35-7.2"],
+            node: node, apusVersion: "1", qemuVersion: faults.qemuVersions[node] ?? "7", acceleration: .kvm, accelerationEvidence: "",
+            machineTypes: ["pc-q35-7.2"],
             cpuModels: ["Nehalem"], memoryTotalMiB: 8_192,
             memoryAvailableMiB: faults.withoutMemory.contains(node) ? faults.remainingMiB : 4_096, bridges: [],
             disks: faults.withoutStorage.contains(node) ? [] : [volume], machinesRunning: 0, acceptsPostCopy: true)
@@ -58,7 +63,11 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
     func machines(on node: NodeName) async -> [VMStatus] {
         let state = await log.state
         return state.machines.values.filter { state.nodes[$0.owner]?.name == node }
-            .map { VMStatus(machine: $0.machine, state: .running, owner: node, epoch: $0.epoch, processID: 100, note: nil) }
+            .map { vm in
+                var status = VMStatus(machine: vm.machine, state: .running, owner: node, epoch: vm.epoch, processID: 100, note: nil)
+                status.hasEnlargedQueues = faults.withEnlargedQueues.contains(vm.name) ? true : nil
+                return status
+            }
     }
 
     func migrations(from node: NodeName) -> [MigrationStatus] {
@@ -92,7 +101,12 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
         return "The registration was removed."
     }
 
-    func hostUpdate(of node: NodeName) async -> HostUpdate { HostUpdate(update: await log.state.update?.id, phase: .due) }
+    func hostUpdate(of node: NodeName) async -> HostUpdate {
+        var host = HostUpdate(update: await log.state.update?.id, phase: .due)
+        host.dueQEMUVersion = faults.dueQEMUVersion
+        return host
+    }
+
     func perform(_ work: HostWork, on node: NodeName) throws(APIError) { throw APIError(.refused, "These hosts have no packages.") }
 
     // MARK: Devices

@@ -62,6 +62,7 @@ extension CloudInit: Described {
             "sshKeys": "Public SSH keys in authorized_keys format.",
             "userData": "User data that is passed to cloud-init unchanged.",
             "network": "Network configuration for cloud-init, in YAML.",
+            "instanceID": "Instance ID that an imported guest already has. Absent for the VM's UUID. A new ID makes cloud-init run again.",
         ]
     }
 }
@@ -172,6 +173,7 @@ extension VMStatus: Described {
             "note": "Reason for the current state.",
             "savedAt": "Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.",
             "failoverSource": "Failed node from which the VM is failing over. Absent once the guest runs.",
+            "hasEnlargedQueues": "True if the running VM cannot migrate to QEMU 11.1 or later without a restart. Otherwise absent.",
             "isPausedByUser": "True if a user has paused the VM. Otherwise absent.",
             "policy": "High availability policy. Absent for the default policy.",
             "planned": "Definition that takes effect at the next start.",

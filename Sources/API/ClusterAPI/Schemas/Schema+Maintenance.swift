@@ -25,6 +25,7 @@ extension HostUpdate: Described {
         [
             "outlook": "Result of the pre-check for the upgrade to the next Debian release, while the upgrade is pending.",
             "failedServices": "Services that have failed since the packages were installed.",
+            "dueQEMUVersion": "Version of QEMU that the pending update installs.",
         ]
     }
 }

@@ -42,6 +42,8 @@ public final class Hypervisor: Sendable {
 
     private let host: Host
     private let latest: Mutex<Status>
+    /// Identifies the QEMU program that ``status`` describes.
+    private let probedProgram: Mutex<String?>
 
     /// Probes the host.
     ///
@@ -53,12 +55,15 @@ public final class Hypervisor: Sendable {
     init(_ host: Host, status: Status) {
         self.host = host
         latest = Mutex(status)
+        probedProgram = Mutex(Self.installedProgram(host))
     }
 
     public var status: Status { latest.withLock { $0 } }
 
     /// Whether ``refresh()`` could give another result. This check is cheap.
     public var needsRefresh: Bool {
+        // An update of QEMU does not restart the node service.
+        if let program = Self.installedProgram(host), program != probedProgram.withLock({ $0 }) { return true }
         guard host.acceleration != .tcg, let kvm = host.kvm else { return false }
         let status = status
         guard status.isKVMWorking, kvm.problem(for: host.user) == nil else { return true }
@@ -67,8 +72,10 @@ public final class Hypervisor: Sendable {
 
     /// Probes the host again.
     public func refresh() async throws(QEMUFactsError) {
+        let program = Self.installedProgram(host)
         let status = try await Self.probe(host, trustsCache: status.isKVMWorking)
         latest.withLock { $0 = status }
+        probedProgram.withLock { $0 = program }
     }
 
     /// vhost-net for a VM that starts now. QEMU drops the whole network backend if it cannot open the device, so the permissions are
@@ -80,6 +87,9 @@ public final class Hypervisor: Sendable {
     }
 
     // MARK: Probing
+
+    /// nil while the program is missing.
+    private static func installedProgram(_ host: Host) -> String? { try? QEMUFactsCache.key(program: host.program, user: host.user) }
 
     /// - Parameter trustsCache: Whether a guest that ran earlier in this boot is proof enough. A restart of the node service under load, or
     ///   an upgrade of QEMU, then cannot take KVM away.

@@ -81,21 +81,36 @@ enum MachineTests: TestFamily {
             var missing = lacking(line, inventory)
             missing += owner.local.first { $0.name == line.name }?.missingFiles ?? []
             let type = line.machine.definition.machineType
+            let isEnlarged = owner.local.first { $0.name == line.name }?.hasEnlargedQueues == true
+            if missing.isEmpty, isEnlarged, let newer = facts.answers.first(where: \.rejectsEnlargedQueues) {
+                return .warning(
+                    subject, VirtioQueues.refusal(of: line.name, on: newer.node.rawValue, qemuVersion: newer.software.qemuVersion ?? ""),
+                    cure: "Restart the VM there once: " + VirtioQueues.remedy(for: line.name.rawValue, on: newer.node.rawValue))
+            }
             if missing.isEmpty, inventory.hypervisor.deprecatedMachineTypes?.contains(type) == true {
                 return .warning(
                     subject, "\(line.name) uses the machine type \(type), which a later version of QEMU no longer supports.",
-                    cure: """
-                        Before you update QEMU, run `apus vm set \(line.name) machine=pc-q35-7.2`. Use pc-i440fx-7.2 if the guest \
-                        supports no other chipset.
-                        """
-                )
+                    cure: successor(of: type, facts).map { "Before you update QEMU, run `apus vm set \(line.name) machine=\($0)`." }
+                        ?? "Update QEMU to the same version on all nodes, and then select a newer machine type.")
             }
-            guard !missing.isEmpty else { return .pass(subject, "The disks, bridges and files of the VM are available on \(line.owner).") }
+            guard !missing.isEmpty else {
+                let note = isEnlarged ? " It must restart once before it can run on QEMU 11.1 or later." : ""
+                return .pass(subject, "The disks, bridges and files of the VM are available on \(line.owner).\(note)")
+            }
             return .failure(
                 subject, "\(line.owner) owns \(line.name) but lacks \(NodeList.text(missing)).",
                 cure: "Restore the missing resources on \(line.owner), or migrate \(line.name) to a node that has them.")
         }
         return headed(findings, "lacks required resources", "lack required resources")
+    }
+
+    /// The newest machine type with the same chipset that all nodes support, and that none of them deprecates.
+    private static func successor(of type: String, _ facts: CollectedFacts) -> String? {
+        let hypervisors = facts.answers.map(\.hypervisor)
+        return hypervisors.first?.machineTypes.last { candidate in
+            candidate.hasPrefix("pc-q35-") == type.hasPrefix("pc-q35-")
+                && hypervisors.allSatisfy { $0.machineTypes.contains(candidate) && $0.deprecatedMachineTypes?.contains(candidate) != true }
+        }
     }
 
     /// Disks and bridges of a machine that a node does not have.

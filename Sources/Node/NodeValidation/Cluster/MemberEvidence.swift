@@ -100,6 +100,8 @@ struct MemberEvidence: Hashable, Sendable, Codable {
         var note: String?
         /// Files that its definition names and that are not on the node.
         var missingFiles: [String]
+        /// True if it has enlarged ``VirtioQueues``.
+        var hasEnlargedQueues: Bool?
     }
 
     /// A volume that the configuration names, as the node finds it on the disk.

@@ -49,7 +49,9 @@ enum MemberProbe {
         }
         evidence.overlaps = overlaps(in: state.machines.values.map(\.machine)).map { line($0, in: state) }
         evidence.local = try await context.machines().map { status in
-            .init(name: status.machine.name, state: status.state, note: status.note, missingFiles: missingFiles(of: status.machine))
+            .init(
+                name: status.machine.name, state: status.state, note: status.note, missingFiles: missingFiles(of: status.machine),
+                hasEnlargedQueues: status.hasEnlargedQueues)
         }
         evidence.operations = state.operations.values.sorted {
             ($0.beganAt.rawValue, $0.id.uuidString) < ($1.beganAt.rawValue, $1.id.uuidString)

@@ -28,6 +28,7 @@ enum PlatformTests: TestFamily {
             "QEMU version", item: "qemu",
             cure: "Drain the node with the older version, then update its QEMU. VMs can migrate to a newer QEMU version, but not back."
         ) { $0.software.qemuVersion }
+        findings += enlargedQueues(facts)
         findings += facts.eachNode { node in
             guard node.software.corosyncVersion == nil else {
                 return facts.compare("Corosync version", item: "corosync") { $0.software.corosyncVersion }.first {
@@ -40,6 +41,20 @@ enum PlatformTests: TestFamily {
                 cure: "Run `apt-get install corosync` on \(node.node).")
         }
         return .judged(findings) { "software versions differ or Corosync is missing on \($0)" }
+    }
+
+    /// The nodes whose VMs cannot migrate to the newer QEMU of another node.
+    private static func enlargedQueues(_ facts: CollectedFacts) -> [ValidationFinding] {
+        guard let newer = facts.answers.first(where: \.rejectsEnlargedQueues) else { return [] }
+        return facts.answers.compactMap { node in
+            guard let version = node.software.qemuVersion, VirtioQueues.areEnlarged(byQEMU: version) else { return nil }
+            return .warning(
+                .node(node.node, item: "virtio queues"),
+                "VMs that boot on QEMU \(version) on \(node.node) cannot migrate to QEMU \(newer.software.qemuVersion ?? "") on \(newer.node).",
+                cure:
+                    "Restart each VM of \(node.node) on \(newer.node) with `\(VirtioQueues.remedy(for: "NAME", on: newer.node.rawValue))`. "
+                    + "Then update QEMU on \(node.node).")
+        }
     }
 
     static func modules(_ facts: CollectedFacts) -> TestOutcome {
@@ -106,4 +121,9 @@ enum PlatformTests: TestFamily {
         }
         return findings.isEmpty ? .notApplicable("No node has SELinux or AppArmor.") : TestOutcome(findings)
     }
+}
+
+extension NodeInventory {
+    /// Whether the node's QEMU cannot receive VMs with enlarged ``VirtioQueues``.
+    var rejectsEnlargedQueues: Bool { VirtioQueues.areRejected(byQEMU: software.qemuVersion ?? "") }
 }

@@ -32,8 +32,11 @@ struct SiteMovePreflight: Sendable {
             entry.machine.definition.hasThinDisks
             ? try await Snapshots.all(vm).contains { $0.name.rawValue != UncommittedFailover.snapshotName } : false
         let process = vm.local?.process
+        let hasEnlargedQueues = request.restart == true ? nil : await vm.local?.poller.readQueues()
         let guest = (request.restart == true ? nil : process).map {
-            RunningGuest(host: vm.node, layout: $0.layout.rawValue, acceleration: $0.acceleration, cpuVendor: vm.host.cpu.vendor)
+            RunningGuest(
+                host: vm.node, layout: $0.layout.rawValue, acceleration: $0.acceleration, cpuVendor: vm.host.cpu.vendor,
+                hasEnlargedQueues: hasEnlargedQueues)
         }
         var order = request.order(for: vm.name, to: vm.node, isLive: guest != nil)
         try MigrationPreflight.checkLimits(vm, of: order)

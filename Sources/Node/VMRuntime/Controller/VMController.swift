@@ -109,6 +109,7 @@ actor VMController: ManagedVM {
         get async {
             let guest = await local?.guestInfo
             let guestRequests = await pendingGuestRequests
+            let hasEnlargedQueues = await local?.poller.hasEnlargedQueues == true
             var (state, note) = (rest.state, rest.note)
             if let local {
                 state = await local.state
@@ -128,6 +129,7 @@ actor VMController: ManagedVM {
                 processID: local?.process.processID ?? rest.silentProcess, note: note)
             status.guest = guest
             status.guestRequests = guestRequests
+            status.hasEnlargedQueues = hasEnlargedQueues ? true : nil
             status.generationID = local?.process.generationID
             return status
         }

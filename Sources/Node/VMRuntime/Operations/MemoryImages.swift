@@ -37,6 +37,7 @@ enum MemoryImages {
                 try await local.pause()
                 try await local.requireSavableDevices()
                 let savedAt = vm.clock.wallTime
+                let hasEnlargedQueues = await local.poller.readQueues()
                 try await whileStopped()
                 guard let stream = try await vm.yielding({ () async throws in try await write(local, to: target, progress) }) else {
                     throw vm.error(.refused, "\(vm.name) was powered off while its memory was being saved.")
@@ -48,6 +49,9 @@ enum MemoryImages {
                     hardware: local.machine.definition.hardware, layout: local.process.layout.rawValue, acceleration: acceleration,
                     cpuVendor: acceleration == .kvm ? vm.host.cpu.vendor : nil)
                 image.hotAdded = local.machine.definition.hotAdded
+                if hasEnlargedQueues, await vm.registry.state?.hasLevel(ClusterState.outcomeLevel) == true {
+                    image.hasEnlargedQueues = true
+                }
                 return image
             }
         } catch {

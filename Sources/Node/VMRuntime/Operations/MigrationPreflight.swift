@@ -108,13 +108,15 @@ package enum MigrationPreflight {
         let state = await vm.status.state
         let source: NodeFacts
         do { source = try await ours } catch { throw vm.translate(error, while: "Reading the status of \(vm.node)") }
+        let hasEnlargedQueues = VirtioQueues.areRejected(byQEMU: theirs.qemuVersion) ? await vm.local?.poller.readQueues() : nil
         let reasons = MigrationRules.refusals(
             of: order,
             given: PreflightFacts(
                 machine: vm.stored.machine, state: state, owner: vm.record?.owner, source: source, destination: theirs,
                 // The destination discards the remains of an earlier migration.
                 machinesOnDestination: there.filter { $0.state != .incoming }.map(\.machine.name), isMigrating: vm.isMigrating,
-                layout: vm.local?.process.layout, acceleration: vm.local?.process.acceleration))
+                layout: vm.local?.process.layout, acceleration: vm.local?.process.acceleration,
+                hasEnlargedQueues: hasEnlargedQueues == true))
         guard reasons.isEmpty else { return reasons }
         let owned = try await vm.ownedRecord(isStuck: state == .ioError)
         let offer = IncomingOffer(

@@ -64,6 +64,8 @@ public struct HostUpdate: Hashable, Sendable, Codable {
     public var failedServices: [String]?
     /// The worldwide name of a shared disk that has fewer working paths than before the update; nil for none.
     public var missingPath: String?
+    /// The version of QEMU that is due, such as `11.1.4`; nil if the update does not change QEMU, and from an older version.
+    public var dueQEMUVersion: String?
     public init(
         update: UUID?, phase: Phase, problem: String? = nil, needsRestart: Bool = false, outlook: UpgradeOutlook? = nil,
         failedServices: [String]? = nil

@@ -18,6 +18,8 @@ public struct MemoryImage: Hashable, Sendable, Codable {
     public var cpuVendor: String?
     /// The ``VMDefinition/hotAdded`` of the guest. A revert restores it, because a later boot has merged the memory modules.
     public var hotAdded: HotAddedResources?
+    /// True if the guest has enlarged ``VirtioQueues``. It is recorded from ``ClusterState/outcomeLevel``.
+    public var hasEnlargedQueues: Bool?
 
     /// Describes a complete image.
     public init(
@@ -47,6 +49,9 @@ public struct MemoryImage: Hashable, Sendable, Codable {
         }
         if let cpuVendor, let other = node.cpuVendor, other != cpuVendor {
             return "has \(other) CPUs, but the saved state needs \(cpuVendor) CPUs"
+        }
+        if hasEnlargedQueues == true, VirtioQueues.areRejected(byQEMU: node.qemuVersion) {
+            return "has QEMU \(node.qemuVersion), which cannot load the enlarged virtio queues of the saved state"
         }
         return node.layouts?.contains(layout) == false ? "does not support all devices of the saved state" : nil
     }

@@ -183,6 +183,8 @@ public struct VMStatus: Hashable, Sendable, Codable {
     public var uncommittedFailover: UncommittedFailover?
     /// The VM generation ID that the guest sees, or will see when it starts; nil if the guest has no such device.
     public var generationID: UUID?
+    /// True if the running guest is known to have enlarged ``VirtioQueues``; otherwise nil.
+    public var hasEnlargedQueues: Bool?
 
     public init(
         machine: VirtualMachine, state: VMRunState, owner: NodeName?, epoch: UInt64, processID: Int32? = nil, note: String? = nil,
