@@ -12,6 +12,7 @@ struct ForecastSimulationTests {
     enum Defect: CaseIterable {
         case ignoresStorage, ignoresWitness, ignoresSystemDisk, ignoresDatabase, ignoresFiles, ignoresUplinks, ignoresKVM
         case assumesReservations, distrustsFenceDevices, ignoresIsolatedNodes, placementIgnoresConditions
+        case ignoresWrites, ignoresOSDs, ignoresBridges, ignoresFacilities
 
         func distort(_ facts: inout NodeFacts) {
             func register(_ access: VolumeCondition.Access) {
@@ -27,6 +28,10 @@ struct ForecastSimulationTests {
             case .ignoresDatabase: facts.condition?.storesConfiguration = true
             case .ignoresFiles: facts.condition?.missingFiles = []
             case .ignoresUplinks: facts.unlinkedBridges = nil
+            case .ignoresWrites: facts.condition?.volumes[0].writeFault = nil
+            case .ignoresOSDs: facts.condition?.volumes[1].osdFault = nil
+            case .ignoresBridges: facts.bridgeFaults = nil
+            case .ignoresFacilities: facts.condition?.facilityFaults = nil
             case .ignoresKVM: facts.accelerationProblem = nil
             case .distrustsFenceDevices:
                 for name in (facts.condition?.fenceDevices ?? [:]).keys { facts.condition?.fenceDevices[name] = false }
@@ -55,12 +60,12 @@ struct ForecastSimulationTests {
             victim)
         var errors = forecast.isQuorumUnknown == true || forecast.hasQuorum == (after != nil) ? [] : [forecast.summary]
         for vm in forecast.machines {
-            var (node, isUnlinked): (NodeName?, Bool) = (nil, false)
+            var (node, impairment): (NodeName?, VMForecast.Cause?) = (nil, nil)
             if let actual = after?.state.machines[vm.name], after?.start(actual) == true {
                 node = state.nodes[actual.owner]?.name
-                isUnlinked = cluster.has(.uplink, actual.owner) && !actual.machine.definition.interfaces.isEmpty
+                impairment = cluster.impairment(of: actual)
             }
-            let isCorrect = (vm.outcome == .restarts) == (node != nil) && vm.destination == node && (vm.cause == .network) == isUnlinked
+            let isCorrect = (vm.outcome == .restarts) == (node != nil) && vm.destination == node && (node == nil || vm.cause == impairment)
             if vm.outcome != .unknown, !isCorrect { errors.append("\(vm), but it runs on \(node?.rawValue ?? "no node")") }
         }
         return (forecast.machines, errors)

@@ -95,7 +95,7 @@ struct KernelDiskTests {
         #expect(KernelISCSISession.all(to: disks.filter { $0.map == nil }, in: system.path).isEmpty)
     }
 
-    @Test("The state of each SCSI path and NVMe controller is read from sysfs")
+    @Test("The state of each SCSI path and NVMe controller, and the read-only flag, are read from sysfs")
     func pathStates() throws {
         let system = try FakeSystem()
         defer { system.remove() }
@@ -110,6 +110,9 @@ struct KernelDiskTests {
         for (device, state) in states { try Data((state + "\n").utf8).write(to: URL(filePath: "\(system.path)/block/\(device)/state")) }
         let found = KernelDisk.all(in: system.path).map { $0.pathStates(in: system.path) }
         #expect(found == [["sdb": true, "sdc": false], ["nvme0": false, "nvme1": true]])
+
+        try Data("1\n".utf8).write(to: URL(filePath: "\(system.path)/block/sdc/ro"))
+        #expect(KernelDisk.all(in: system.path).map { $0.isReadOnly(in: system.path) } == [true, false])
     }
 
     @Test("Paths are one disk above multipath; the host's own disks are none")

@@ -111,7 +111,7 @@ public final class CephClient: Sendable {
     }
 
     /// An abandoned thread exits when the timeouts of librados expire.
-    private static func runOnThread<Value: Sendable>(
+    static func runOnThread<Value: Sendable>(
         for image: RBDImage, within timeout: Duration, _ work: @escaping @Sendable () throws(CephError) -> Value
     ) async throws(CephError) -> Value {
         let (results, continuation) = AsyncStream.makeStream(of: Result<Value, CephError>.self)

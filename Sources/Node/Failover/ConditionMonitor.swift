@@ -1,8 +1,5 @@
 import ClusterModel
 import ClusterRules
-import Executors
-import FenceAgents
-import Foundation
 import Logging
 import Membership
 import NodeContext
@@ -13,32 +10,27 @@ import NodeStorage
 ///
 /// A failover waits for these facts, so the monitor does not wait for the SAN or for another node.
 package actor ConditionMonitor {
-    /// What the VMs of the cluster need from a host.
-    private struct Needs {
-        var machines: [VMName: ClusterMachine] = [:]
-        var files: Set<String> = []
-        var bridges: Set<String> = []
-    }
-    private struct FileCheck {
-        var files: Set<String>
-        var missing: Task<[String], Never>
-        var deadline = ContinuousClock.now + .milliseconds(200)
-    }
-
-    /// A BMC can lock out a client that signs in too often.
-    private static let fenceTestInterval = Duration.seconds(600)
-
     private let environment: NodeEnvironment
     private let context: ClusterContext
     private let probe: VolumeProbe
-    private var needs = Needs()
-    private var fileCheck: FileCheck?
-    /// The fence devices that are the only way to fence their nodes.
-    private let essentialDevices = Inbox<[FenceDevice]>(keepsLast: true)
+    private let writes: WriteProbe
+    private let osds: OSDProbe
+    private let host: HostProbe
+    private let restoreSources: RestoreSourceProbe
+    private let fenceDevices: FenceDeviceProbe
+    private var machines: [VMName: ClusterMachine] = [:]
+    private var targets = ProbeTargets(of: [])
 
-    package init(environment: NodeEnvironment, context: ClusterContext, storage: StorageAccess, volumes: VolumeAccess) {
+    package init(
+        environment: NodeEnvironment, context: ClusterContext, storage: StorageAccess, volumes: VolumeAccess, host: HostCapabilities
+    ) {
         (self.environment, self.context) = (environment, context)
         probe = VolumeProbe(context: context, storage: storage, access: volumes)
+        writes = WriteProbe(context: context, storage: storage, access: volumes)
+        osds = OSDProbe(context: context, logger: environment.logger)
+        self.host = HostProbe(host: host, runtime: environment.configuration.directories.runtime)
+        restoreSources = RestoreSourceProbe(environment: environment)
+        fenceDevices = FenceDeviceProbe(environment: environment)
     }
 
     /// Runs until it is canceled.
@@ -46,75 +38,53 @@ package actor ConditionMonitor {
         environment.condition.attach { await self.condition(with: $0) }
         await withDiscardingTaskGroup { group in
             group.addTask { await self.probe.run() }
+            group.addTask { await self.writes.run() }
+            group.addTask { await self.osds.run() }
+            group.addTask { await self.host.run() }
+            group.addTask { await self.restoreSources.run() }
+            group.addTask { await self.fenceDevices.run() }
             group.addTask { await BackendMonitor(environment: self.environment, context: self.context).run() }
-            for await devices in essentialDevices { for device in devices { await testIfDue(device) } }
         }
         environment.condition.attach(nil)
-    }
-
-    private func testIfDue(_ device: FenceDevice) async {
-        guard !Task.isCancelled, environment.condition.testResult(of: device, within: Self.fenceTestInterval) == nil else { return }
-        do {
-            _ = try await FenceAgent(device.agent).power(at: device)
-            environment.condition.recordTest(of: device, succeeded: true)
-        } catch {
-            environment.logger.warning("cannot query a fence device", metadata: ["agent": "\(device.agent)", "reason": "\(error)"])
-            environment.condition.recordTest(of: device, succeeded: false)
-        }
     }
 
     private func condition(with facts: NodeFacts) async -> NodeCondition? {
         guard let view = await context.engine.view else { return nil }
         let (state, standing) = (view.state, view.standing)
-        updateNeeds(state.machines)
+        // Dictionaries that share their storage compare in constant time.
+        if state.machines != machines { self.targets = ProbeTargets(of: state.machines.values) }
+        machines = state.machines
+        let targets = targets
         let storage = await probe.condition(of: state.volumes, connected: facts.disks)
         var condition = NodeCondition()
         condition.volumes = storage.volumes
         let backends = environment.backendHealth.conditions
-        for (index, volume) in storage.volumes.enumerated() { condition.volumes[index].backend = backends[volume.disk] }
+        let writeFaults = await writes.faults(of: storage.volumes)
+        for (index, volume) in storage.volumes.enumerated() {
+            condition.volumes[index].backend = backends[volume.disk]
+            condition.volumes[index].writeFault = writeFaults[volume.disk]
+            guard let image = state.backends?[volume.disk]?.rbd else { continue }
+            condition.volumes[index].osdFault = await osds.fault(of: image, label: volume.label)
+        }
         condition.hasWitnessAccess = Self.witnessAccess(standing, state)
         condition.systemDiskProblem = HostFacts.systemDiskProblem(at: environment.configuration.directories.state)
         condition.storesConfiguration = standing.log.storageFailure == nil
-        condition.missingFiles = await missingFiles()
-        for node in state.nodes.values where node.name != facts.node {
-            guard let device = node.fenceDevice else { continue }
-            condition.fenceDevices[node.name.rawValue] =
-                FenceAgent(device.agent).isInstalled
-                ? environment.condition.testResult(of: device, within: Self.fenceTestInterval * 2) : false
-        }
-        if storage.volumes.contains(where: { $0.access == .unreserved }) {
-            essentialDevices.put(state.nodes.values.filter { $0.name != facts.node && $0.watchdogSeconds == nil }.compactMap(\.fenceDevice))
-        }
-        let bridges = needs.bridges.intersection(facts.bridges).union((facts.networks ?? [:]).values.compactMap(\.bridge))
-        condition.links = Self.clusterLinks(standing, state) + storage.paths + bridges.sorted().flatMap(HostFacts.uplinks)
+        condition.missingFiles = await host.missingFiles(among: targets.files)
+        condition.facilityFaults = await host.faults(of: targets.facilities)
+        condition.repositoryFaults = await restoreSources.faults(of: targets.repositories)
+        condition.fenceDevices = fenceDevices.results(
+            in: state, isCurrent: standing.isCurrent, hasReservations: !storage.volumes.contains { $0.access == .unreserved })
+        let bridges = targets.bridges.intersection(facts.bridges).union((facts.networks ?? [:]).values.compactMap(\.bridge))
+        let uplinks = bridges.sorted().flatMap { Self.uplinks(of: $0, fault: facts.bridgeFaults?[$0]) }
+        condition.links = Self.clusterLinks(standing, state) + storage.paths + uplinks
         return condition
     }
 
-    private func updateNeeds(_ machines: [VMName: ClusterMachine]) {
-        if machines != needs.machines {
-            let definitions = machines.values.flatMap { [$0.machine.definition, $0.planned].compactMap(\.self) }
-            needs.files = Set(definitions.flatMap(\.bootFiles))
-            needs.bridges = Set(definitions.flatMap(\.interfaces).map(\.bridge))
-        }
-        // Dictionaries that share their storage compare in constant time.
-        needs.machines = machines
-    }
-
-    /// A kernel can be on a network share that hangs, so only one check runs at a time, and its result is unknown while it is late.
-    private func missingFiles() async -> [String]? {
-        let files = needs.files
-        guard !files.isEmpty else { return [] }
-        let check = fileCheck ?? FileCheck(files: files, missing: Task { await self.findMissing(files) })
-        fileCheck = check
-        guard check.files == files, ContinuousClock.now < check.deadline else { return nil }
-        return await check.missing.value(until: check.deadline)
-    }
-
-    private func findMissing(_ files: Set<String>) async -> [String] {
-        defer { fileCheck = nil }
-        return await withCheckedContinuation { continuation in
-            DispatchQueue.global().async { continuation.resume(returning: files.filter { access($0, R_OK) != 0 }.sorted()) }
-        }
+    /// An uplink counts as down while its bridge cannot use it.
+    private static func uplinks(of bridge: String, fault: BridgeFault?) -> [LinkCondition] {
+        guard let fault else { return HostFacts.uplinks(of: bridge) }
+        let names = fault.uplink.map { [$0] } ?? HostFacts.uplinks(of: bridge).map(\.name)
+        return names.map { LinkCondition(.uplink, name: $0, target: bridge, isUp: false) }
     }
 
     private static func witnessAccess(_ standing: MembershipStanding, _ state: ClusterState) -> Bool? {

@@ -143,9 +143,9 @@ extension FailoverCoordinator {
         }
     }
 
-    /// The volumes that this node cannot use. A kernel disk stays connected after it has lost all paths.
+    /// The volumes that this node cannot use, or only in part. A kernel disk stays connected after it has lost all paths.
     func failedVolumes() async -> Set<DiskID> {
-        do { return Set(try await nodes.facts(of: node).condition?.volumes.filter { $0.access == .failed }.map(\.disk) ?? []) } catch {
+        do { return Set(try await nodes.facts(of: node).condition?.volumes.filter(\.isUnreachable).map(\.disk) ?? []) } catch {
             logger.warning("cannot read the condition of this node", metadata: ["reason": "\(error)"])
             return []
         }

@@ -16,7 +16,8 @@ extension FailoverCoordinator {
     ) {
         self.init(
             node: environment.configuration.node, log: context, changes: context.delegate.placementChanges,
-            nodes: APINodes(environment: environment, local: machines), devices: HostDevices(storage: storage, volumes: volumes),
+            nodes: APINodes(environment: environment, local: machines),
+            devices: HostDevices(environment: environment, storage: storage, volumes: volumes),
             heartbeats: HeartbeatMonitor(
                 context: context, storage: storage, peerLease: PeerLeaseRenewal(environment: environment, engine: context.engine),
                 logger: environment.logger), clock: SystemClock(),
@@ -62,11 +63,26 @@ private struct APINodes: ClusterNodes, NodeComponent {
 }
 
 private struct HostDevices: FencingDevices {
+    let environment: NodeEnvironment
     let storage: StorageAccess
     let volumes: VolumeAccess
 
     func removeRegistration(_ order: FenceOrder) async throws -> String { try await volumes.fence(order) }
     func reserveVolumes() async throws -> [String: String] { try await volumes.reserve() }
     func isConnected(to disk: DiskID) async -> Bool { await storage.connectedDisk(disk) != nil }
-    func powerOff(_ device: FenceDevice) async throws { try await FenceAgent(device.agent).switchOff(at: device) }
+
+    func powerOff(_ device: FenceDevice) async throws {
+        let state = await environment.registry.state
+        func record(_ succeeded: Bool) {
+            guard let state, !Task.isCancelled else { return }
+            for node in state.nodes.values where node.fenceDevice == device {
+                environment.fenceDevices.record(succeeded, for: node, in: state)
+            }
+        }
+        do { try await FenceAgent(device.agent).switchOff(at: device) } catch {
+            record(false)
+            throw error
+        }
+        record(true)
+    }
 }

@@ -25,12 +25,12 @@ extension FailoverCoordinator {
                 let survivors = others?.facts.values.map(\.self) ?? []
                 facts.hasNetworkElsewhere = state.machines(ownedBy: id).contains { machine in
                     machine.desired == .running && !machine.machine.definition.interfaces.isEmpty
-                        && survivors.contains { $0.hasNetwork(for: machine) }
+                        && survivors.contains { $0.connects(machine.machine.definition, leaving: nil) }
                 }
                 for disk in unread where survivors.contains(where: { $0.disks.contains(disk) }) {
                     if await !devices.isConnected(to: disk) { facts.isLeaderBlind = true }
                 }
-                let readable = survivors.flatMap { $0.condition?.volumes ?? [] }.filter { $0.access != .failed && unread.contains($0.disk) }
+                let readable = survivors.flatMap { $0.condition?.volumes ?? [] }.filter { !$0.isUnreachable && unread.contains($0.disk) }
                 if !facts.isLeaderBlind, !readable.isEmpty {
                     facts.isLeaderBlind = await !failedVolumes().isDisjoint(with: readable.map(\.disk))
                 }

@@ -8,11 +8,14 @@ extension FailoverCoordinator {
         for (node, here) in facts.sorted(by: { $0.key < $1.key }) {
             let cutOff = runningVMs.machines(on: node, in: state).filter { machine in
                 // Where the network is nowhere there is nowhere to go.
-                !here.hasNetwork(for: machine) && facts.contains { $0.key != node && $0.value.hasNetwork(for: machine) }
+                !here.hasNetwork(for: machine)
+                    && facts.contains { $0.key != node && $0.value.connects(machine.machine.definition, leaving: here) }
             }
             guard misses.persist(!cutOff.isEmpty, of: .network, at: node) else { continue }
             for machine in cutOff {
-                let able = state.destinations(among: facts).filter { $0.key != node && $0.value.hasNetwork(for: machine) }
+                let able = state.destinations(among: facts).filter {
+                    $0.key != node && $0.value.connects(machine.machine.definition, leaving: here)
+                }
                 await send([machine], from: node, to: able, .live, state) {
                     "A bridge on \(here.node) lost its network link, and the bridge on \($0) still has a link."
                 }

@@ -19,6 +19,7 @@ package struct NodeEnvironment: Sendable {
     package let polledFacts = PolledFacts()
     /// The condition that this node reports in its facts.
     package let condition = LocalCondition()
+    package let fenceDevices: FenceDeviceResults
     package let backendHealth = BackendHealth()
 
     package init(configuration: NodeConfiguration, registry: any MachineRegistry, peers: Peers, logger: Logger) {
@@ -27,6 +28,7 @@ package struct NodeEnvironment: Sendable {
         self.peers = peers
         self.logger = logger
         jobs = JobRegistry(node: configuration.node)
+        fenceDevices = FenceDeviceResults(directory: configuration.directories.state, logger: logger)
         gate = QuorumGate(isAlone: !registry.needsQuorum)
     }
 }

@@ -116,7 +116,7 @@ public struct NodeService: Service {
                 networks: NetworkService(environment: environment, context: context, host: networks, storage: storage, machines: machines),
                 notifications: NotificationService(environment: environment, context: context),
                 placement: PlacementService(environment: environment, machines: machines), protection: protection,
-                condition: ConditionMonitor(environment: environment, context: context, storage: storage, volumes: access),
+                condition: ConditionMonitor(environment: environment, context: context, storage: storage, volumes: access, host: host),
                 failover: FailoverCoordinator(
                     environment: environment, context: context, machines: machines, storage: storage, volumes: access),
                 notifier: Notifier(context: context, logger: logger), imports: try ImportService(machines: machines))

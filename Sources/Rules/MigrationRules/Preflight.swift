@@ -76,6 +76,9 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
     for disk in facts.machine.neededDisks where !facts.destination.disks.contains(disk) {
         reasons.append("\(destination) cannot access shared disk \(disk). Check its storage connection with: apus disk list")
     }
+    for volume in facts.destination.condition?.volumes ?? [] where facts.machine.neededDisks.contains(volume.disk) {
+        if let fault = volume.writeFault, fault.severity == .blocking { reasons.append("\(destination) \(fault.problem). \(fault.remedy)") }
+    }
     if facts.machinesOnDestination.contains(vm) {
         reasons.append("\(destination) already has a VM named \(vm).")
     }

@@ -15,6 +15,7 @@ struct DegradedCluster {
     }
     enum Fault: CaseIterable {
         case witness, bridge, uplink, kvm, cpuFeature, kernel, firmware, fullDisk, database, fenceNetwork
+        case readOnly, missedOSD, bridgeDown, tap
         /// These hide facts.
         case untestedFence, olderVersion, slowAPI
     }
@@ -118,11 +119,15 @@ struct DegradedCluster {
             unlinkedBridges: has(.uplink, id) ? ["br0"] : nil, cpuFeatures: has(.cpuFeature, id) ? [] : ["avx2"])
         if has(.kvm, id) { facts.accelerationProblem = "no device" }
         guard !has(.olderVersion, id) else { return facts }
+        if has(.bridgeDown, id) { facts.bridgeFaults = ["br0": BridgeFault(.down)] }
         var condition = NodeCondition()
         condition.volumes = Self.volumes.map {
             VolumeCondition(
                 disk: $0, label: $0.description, access: !host.reaches($0) ? .failed : hasReservations ? .registered : .unreserved)
         }
+        if has(.readOnly, id) { condition.volumes[0].writeFault = NodeFault(.blocking, "cannot write", remedy: "") }
+        if has(.missedOSD, id) { condition.volumes[1].osdFault = NodeFault(.degraded, "cannot reach osd.1", remedy: "") }
+        if has(.tap, id) { condition.facilityFaults = [HostFacility.tap.rawValue: NodeFault(.blocking, "cannot open tun", remedy: "")] }
         condition.hasWitnessAccess = !has(.witness, id)
         condition.systemDiskProblem = has(.fullDisk, id) ? "has a full system disk" : nil
         condition.storesConfiguration = !has(.database, id)
@@ -142,13 +147,20 @@ struct DegradedCluster {
         return 2 * (votes + witness) > hosts.count + state.votes.witness
     }
 
+    /// Why a VM that runs does not work on its owner.
+    func impairment(of vm: ClusterMachine) -> VMForecast.Cause? {
+        if has(.missedOSD, vm.owner), vm.machine.ownershipSlot.disk == Self.volumes[1] { return .storage }
+        return (has(.uplink, vm.owner) || has(.bridgeDown, vm.owner)) && !vm.machine.definition.interfaces.isEmpty ? .network : nil
+    }
+
     /// Starts a VM on its owner after a failover, without asking the placement rules.
     ///
     /// - Returns: Whether it runs.
     mutating func start(_ vm: ClusterMachine) -> Bool {
         let definition = vm.planned ?? vm.machine.definition
         var fatal: Set<Fault> = [.kvm, .fullDisk]
-        if !definition.interfaces.isEmpty { fatal.insert(.bridge) }
+        if !definition.interfaces.isEmpty { fatal.formUnion([.bridge, .tap]) }
+        if vm.machine.ownershipSlot.disk == Self.volumes[0] { fatal.insert(.readOnly) }
         if definition.cpuFeatures != nil { fatal.insert(.cpuFeature) }
         if definition.firmware != .bios { fatal.insert(definition.firmware == .uefi ? .firmware : .kernel) }
         guard let host = hosts[vm.owner], state.nodes[vm.owner]?.presence == .up, vm.desired == .running, definition.onCrash != .stop,

@@ -77,7 +77,9 @@ actor SimulatedFailover: LeaderLog, ClusterNodes, FencingDevices, StorageHeartbe
     }
 
     func fence(_ order: FenceOrder, through node: NodeName) throws(APIError) -> String {
-        guard cluster.hasReservations, let id = cluster.state.node(named: node)?.id, reachesAllVolumes(id) else {
+        guard cluster.hasReservations, let id = cluster.state.node(named: node)?.id, reachesAllVolumes(id),
+            !cluster.has(.missedOSD, id)
+        else {
             throw APIError(.failed, "PREEMPT failed.")
         }
         return "The registration was removed."
@@ -127,7 +129,9 @@ actor SimulatedFailover: LeaderLog, ClusterNodes, FencingDevices, StorageHeartbe
     }
 
     func requestReset(of node: NodeID, loss: UInt64, in state: ClusterState) throws -> Bool {
-        guard reachesAllVolumes(leader) else { throw NoWayToVolumes("The leader cannot write to a volume.") }
+        guard reachesAllVolumes(leader), !cluster.has(.readOnly, leader) else {
+            throw NoWayToVolumes("The leader cannot write to a volume.")
+        }
         defer { isResetRequested = true }
         return isResetRequested
     }

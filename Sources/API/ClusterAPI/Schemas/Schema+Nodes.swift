@@ -18,6 +18,7 @@ extension NodeFacts: Described {
             "bridgeDelays": "For each bridge with spanning tree enabled, the seconds until a VM that migrates to this node is reachable.",
             "networks": "Status of the VM networks on the node, by network name.",
             "unlinkedBridges": "Bridges whose uplink has no link.",
+            "bridgeFaults": "Bridges that are down or have no forwarding uplink, by name. A routed or host-only bridge has no uplink.",
             "isCompared": "Whether the VMs running on the node have been reconciled with the cluster configuration.",
             "missingPackages": "Debian packages that some types of VMs need and that are not installed on the node.",
             "memoryAvailableMiB": "Memory available for a new VM. Excludes a host reserve and committed memory that VMs have not used yet.",
@@ -31,13 +32,23 @@ extension NodeCondition: Described {
     public static var notes: [String: Note] {
         [
             "hasWitnessAccess": "Absent if there is no witness or the access is unknown.",
-            "missingFiles": "Kernel and firmware files that VMs need and the node lacks. Absent if unknown.",
+            "missingFiles": "Kernel and firmware files that VMs need and QEMU cannot read. Absent if unknown.",
+            "facilityFaults": "Faults of the programs, devices and directories that VMs need, by facility.",
+            "repositoryFaults": "Faults of the repositories that VMs are being restored from, by location.",
             "fenceDevices": "Whether the node can use the fence device of another node, by node name. Untested devices are omitted.",
             "links": "Storage paths, uplinks, and the cluster links that are down.",
         ]
     }
 }
-extension VolumeCondition: Described {}
+extension VolumeCondition: Described {
+    public static var notes: [String: Note] {
+        ["writeFault": "Why a test write has not succeeded.", "osdFault": "Why not all OSDs of the Ceph pool have responded."]
+    }
+}
+extension NodeFault: Described {}
+extension NodeFault.Severity: Described {}
+extension BridgeFault: Described {}
+extension BridgeFault.Kind: Described {}
 extension VolumeCondition.Access: Described {}
 extension BackendCondition: Described {
     public static var notes: [String: Note] { ["canFence": "Whether the node can fence a Ceph client. Absent if unknown."] }

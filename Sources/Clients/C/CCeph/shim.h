@@ -5,7 +5,7 @@
 
 #define CCEPH_FUNCTIONS(F) \
     F(rados_create2) F(rados_conf_set) F(rados_connect) F(rados_shutdown) F(rados_cluster_fsid) \
-    F(rados_getaddrs) F(rados_mon_command) F(rados_buffer_free) F(rados_wait_for_latest_osdmap) \
+    F(rados_getaddrs) F(rados_mon_command) F(rados_osd_command) F(rados_buffer_free) F(rados_wait_for_latest_osdmap) \
     F(rados_ioctx_create) F(rados_ioctx_destroy) F(rados_ioctx_get_id) F(rados_set_pool_full_try) F(rados_remove) F(rados_append) \
     F(rados_aio_create_completion2) F(rados_aio_read) F(rados_aio_stat) F(rados_aio_wait_for_complete) \
     F(rados_aio_get_return_value) F(rados_aio_get_version) F(rados_aio_release) \

@@ -77,15 +77,16 @@ extension MembershipService {
     }
 
     public func askFenceDevice(of target: NodeName) async throws(APIError) -> FenceDeviceAnswer {
-        guard let device = try await memberView().state.node(named: target)?.fenceDevice else {
+        let state = try await memberView().state
+        guard let victim = state.node(named: target), let device = victim.fenceDevice else {
             throw error(.refused, Self.noDevice(of: target))
         }
         do {
             let power = try await FenceAgent(device.agent).power(at: device)
-            environment.condition.recordTest(of: device, succeeded: true)
+            environment.fenceDevices.record(true, for: victim, in: state)
             return FenceDeviceAnswer(node: node, isOn: power == .on, problem: nil)
         } catch {
-            if !Task.isCancelled { environment.condition.recordTest(of: device, succeeded: false) }
+            if !Task.isCancelled { environment.fenceDevices.record(false, for: victim, in: state) }
             return FenceDeviceAnswer(node: node, isOn: nil, problem: "\(error)")
         }
     }

@@ -16,6 +16,7 @@ package actor HostNetworks {
     private let registry: any MachineRegistry
     let orders: TakenUplinks
     let logger: Logger
+    package nonisolated let bridges = BridgeInspector()
     /// One look, or one order, at a time.
     package let gate = SerialGate()
     private var wanted: (index: UInt64, wishes: NetworkWishes)?

@@ -16,7 +16,9 @@ import VMProcess
 /// The machine's QEMU on this node: built, found again after a restart of the service, and ended.
 extension VMController {
     /// Boots the machine, whose record names this node.
-    func launch(_ machine: VirtualMachine) async throws {
+    func launch(_ machine: VirtualMachine) async throws { try await checkingRequirements { try await runQEMU(of: machine) } }
+
+    private func runQEMU(of machine: VirtualMachine) async throws {
         try await revokeHandover()
         if let entry = await logEntry {
             try await cancelSiteMove(of: entry)

@@ -158,6 +158,7 @@ extension VMController {
         if attempts.reason != nil { rest.note = before }
         do {
             if let exclusion = await exclusion { throw error(.refused, exclusion) }
+            if let reason = await reasonToStartElsewhere() { throw error(.refused, reason) }
             try await launch(stored.machine)
         } catch { return await startFailed(because: "\(error)") }
         attempts.started(at: clock.now)
@@ -184,7 +185,8 @@ extension VMController {
             // The next start uses the pending definition.
             var starting = machine
             if machine.savedState == nil { starting.machine.definition = machine.planned ?? machine.machine.definition }
-            guard let successor = place([starting], on: others, beside: state.machines.values).nodes[name] else { return }
+            guard let successor = place([starting], on: others, beside: state.machines.values, images: state.images ?? [:]).nodes[name]
+            else { return }
             guard case .applied = try await give(machine, to: successor) else { return }
             recordEvent(name, "\(name) was reassigned to \(state.name(of: successor)). \(rest.note ?? "")", .warning)
         } catch { logger.warning("failed to reassign a VM to another node", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
@@ -221,7 +223,7 @@ extension VMController {
         if machine.savedState == nil { machine.machine.definition = machine.planned ?? machine.machine.definition }
         do {
             let others = try await factsOfTakers(in: state).filter { $0.key != machine.owner }
-            let placement = place([machine], on: others, beside: state.machines.values)
+            let placement = place([machine], on: others, beside: state.machines.values, images: state.images ?? [:])
             guard let successor = placement.nodes[name] else {
                 throw error(.refused, "\(exclusion) No other node can run it now: \(placement.left[name] ?? "")")
             }

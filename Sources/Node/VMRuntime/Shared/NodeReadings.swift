@@ -45,7 +45,8 @@ extension MachinePart {
             let memory = try await memory()
             let missing = HostFacts.missingPackages()
             let disks = await storage.visibleDisks()
-            let bridges = HostFacts.bridges().filter { !NetworkPlan.isOwn($0) }
+            let allBridges = HostFacts.bridges()
+            let bridges = allBridges.filter { !NetworkPlan.isOwn($0) }
             let delays = Dictionary(uniqueKeysWithValues: bridges.map { ($0, HostFacts.portDelaySeconds(of: $0)) }).compactMapValues(\.self)
             let unlinked = bridges.filter(HostFacts.hasLostUplink)
             let hypervisor = host.hypervisor.status
@@ -64,6 +65,10 @@ extension MachinePart {
             facts.cpuAddressBits = host.cpu.addressBits
             facts.vhostNetProblem = hypervisor.isKVMWorking ? hypervisor.vhostNet.problem : nil
             facts.networks = await tools.networks.reach()
+            facts.bridgeFaults = tools.networks.bridges.faults(of: allBridges)
+            for (name, reach) in facts.networks ?? [:] where reach.bridge.flatMap({ facts.bridgeFaults?[$0] })?.isOutage == true {
+                facts.networks?[name]?.isUnlinked = true
+            }
             facts.certificateWarning = tools.certificateWarning.text.withLock { $0 }
             facts.condition = await environment.condition.current(with: facts)
             return facts

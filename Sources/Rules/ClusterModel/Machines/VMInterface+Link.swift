@@ -8,7 +8,8 @@ extension VMInterface {
             if name == nil { vlans = nil }
         }
     }
-    private static let networkPrefix = "network:"
+    /// What precedes the name of a network in a ``link``.
+    public static let networkPrefix = "network:"
 
     /// The same with the VLANs of a trunk, for people.
     public var place: String { link + (vlans.map { " with VLANs " + $0.map(\.description).joined(separator: ",") } ?? "") }

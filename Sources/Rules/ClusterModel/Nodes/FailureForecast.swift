@@ -50,9 +50,9 @@ public struct VMForecast: Hashable, Sendable, Codable {
         case capacity
         /// No other node accepts VMs.
         case noNode = "no-node"
-        /// The other nodes cannot access its volumes.
+        /// The other nodes cannot access its volumes, or the VM restarts on a node whose access is incomplete.
         case storage
-        /// The VM restarts on a node whose uplink is down.
+        /// The VM restarts on a node whose bridge has no working uplink.
         case network
         /// The other nodes cannot write to their system disks.
         case systemDisk = "system-disk"

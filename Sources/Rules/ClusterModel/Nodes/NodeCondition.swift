@@ -10,8 +10,12 @@ public struct NodeCondition: Hashable, Sendable, Codable {
     public var systemDiskProblem: String?
     /// False if the node has failed to write its copy of the configuration, so that its vote does not count.
     public var storesConfiguration = true
-    /// The kernel and firmware files that VMs of the cluster need and the node lacks, sorted; nil if unknown.
+    /// The kernel and firmware files that VMs of the cluster need and QEMU cannot read, sorted; nil if unknown.
     public var missingFiles: [String]? = []
+    /// The faults of the facilities that VMs of the cluster need, by the raw value of ``HostFacility``; nil for none.
+    public var facilityFaults: [String: NodeFault]?
+    /// The faults of the repositories that VMs are being restored from, by location; nil for none.
+    public var repositoryFaults: [String: NodeFault]?
     /// Whether the node can use the fence device of another node, by that node's name. An untested device is not listed.
     public var fenceDevices: [String: Bool] = [:]
     /// The cluster links, storage paths and uplinks, in a stable order.
@@ -49,6 +53,13 @@ public struct VolumeCondition: Hashable, Sendable, Codable {
     public var access: Access
     /// nil for a LUN of the SAN, and until the first query has completed.
     public var backend: BackendCondition?
+    /// Why a test write has not succeeded; nil if it has, if the node has no access, and from an older version.
+    public var writeFault: NodeFault?
+    /// Why not all OSDs of the volume's Ceph pool have responded; nil if they have, for other volumes, and from an older version.
+    public var osdFault: NodeFault?
+
+    /// Whether the node has lost its access to the whole volume, or to the part on some OSDs.
+    public var isUnreachable: Bool { access == .failed || osdFault?.severity ?? .unknown > .unknown }
 
     /// Creates the condition of one volume.
     public init(disk: DiskID, label: String, access: Access) { (self.disk, self.label, self.access) = (disk, label, access) }

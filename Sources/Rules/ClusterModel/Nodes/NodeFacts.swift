@@ -30,6 +30,8 @@ public struct NodeFacts: Hashable, Sendable, Codable {
     public var bridgeDelays: [String: Int]?
     /// Bridges whose way out of the node has no link now: a plug, a cable or a switch is dead.
     public var unlinkedBridges: [String]?
+    /// The bridges that are down or have no forwarding uplink, including those of networks; nil for none, and from an older version.
+    public var bridgeFaults: [String: BridgeFault]?
     /// Whether all that runs here was compared with the cluster's configuration, and ended where it is another's. Before that a node is given
     /// nothing: it would take an old guest for the machine. nil from an older version.
     public var isCompared: Bool?
@@ -100,7 +102,8 @@ public struct NodeFacts: Hashable, Sendable, Codable {
 
     /// Whether the way out of the node that an adapter would have has no link now.
     public func isUnlinked(_ adapter: VMInterface) -> Bool {
-        adapter.network.map { networks?[$0.rawValue]?.isUnlinked == true } ?? (unlinkedBridges?.contains(adapter.bridge) == true)
+        if bridgeFault(for: adapter)?.isOutage == true { return true }
+        return adapter.network.map { networks?[$0.rawValue]?.isUnlinked == true } ?? (unlinkedBridges?.contains(adapter.bridge) == true)
     }
 }
 

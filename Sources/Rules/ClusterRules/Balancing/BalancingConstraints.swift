@@ -3,11 +3,13 @@ import ClusterModel
 /// The placement rules for balancing. These migrations are optional, so they must not make any VM's placement worse.
 struct BalancingConstraints {
     private let nodes: [NodeID: NodeFacts]
+    private let check: StartCheck
     private var antiAffinity: [String: [NodeID: Int]] = [:]
     private var affinity: [String: [NodeID: Int]] = [:]
 
     init(_ machines: some Sequence<ClusterMachine>, on nodes: [NodeID: NodeFacts]) {
         self.nodes = nodes
+        check = StartCheck(among: nodes.values)
         for machine in machines where machine.desired == .running {
             if let group = machine.policy?.apart { antiAffinity[group, default: [:]][machine.owner, default: 0] += 1 }
             if let group = machine.policy?.together { affinity[group, default: [:]][machine.owner, default: 0] += 1 }
@@ -30,8 +32,12 @@ struct BalancingConstraints {
             return false
         }
         func preference(_ node: NodeFacts) -> Int { policy.preferredOwners.firstIndex(of: node.node) ?? policy.preferredOwners.count }
-        return preference(destination) <= preference(source)
-            && !machine.machine.definition.interfaces.contains(where: destination.isUnlinked)
-            && destination.lack(for: machine, free: freeMiB) == nil
+        guard preference(destination) <= preference(source), freeMiB >= machine.neededMemory,
+            policy.possibleOwners.isEmpty || policy.possibleOwners.contains(destination.node),
+            destination.connects(machine.machine.definition, leaving: source)
+        else { return false }
+        var requirements = StartRequirement.platform(for: machine)
+        if destination.condition?.hasFaults == true { requirements += StartRequirement.probed(for: machine, images: [:]) }
+        return !requirements.contains { check.unmet($0, on: destination)?.severity ?? .unknown > .unknown }
     }
 }

@@ -19,6 +19,7 @@ public enum DestinationChoice: Hashable, Sendable {
         let (node, policy) = (pool.facts[best.index].node, machine.policy ?? MachinePolicy())
         let advantage = ranking.dropFirst().first.map { Self.advantage(of: best, over: $0, policy) }
         var reason = "\(node) \(advantage ?? "is the only other node that can run the VM")."
+        if best.storageFaults > 0 { reason += " Its access to the storage of the VM is incomplete." }
         if best.isQuarantined { reason += " It is quarantined." }
         if best.antiAffinityPeers > 0 { reason += " It already runs a VM of the same anti-affinity group." }
         if best.unlinkedAdapters > 0 { reason += " A network of the VM has no link on that node." }
@@ -27,6 +28,7 @@ public enum DestinationChoice: Hashable, Sendable {
 
     /// The first criterion in which the best node beats the second best.
     private static func advantage(of best: NodePool.Score, over next: NodePool.Score, _ policy: MachinePolicy) -> String {
+        if best.storageFaults != next.storageFaults { return "has the best access to the storage of the VM" }
         if best.isQuarantined != next.isQuarantined { return "is the only suitable node that is not quarantined" }
         if best.isEmulated != next.isEmulated { return "is the only suitable node with KVM" }
         if best.unlinkedAdapters != next.unlinkedAdapters { return "has a link on more of the VM's networks than the other nodes" }

@@ -6,6 +6,8 @@ import ClusterModel
 struct NodePool {
     /// How well a node suits a VM. The properties are in order of importance, and the lowest score wins.
     struct Score: Comparable {
+        /// The volumes and repositories of the VM that the node cannot fully use. A guest that waits for its disk does no work.
+        var storageFaults: Int
         var isQuarantined: Bool
         /// Emulation is many times slower than KVM, which outweighs every preference.
         var isEmulated: Bool
@@ -18,6 +20,7 @@ struct NodePool {
         var index: Int
 
         static func < (left: Score, right: Score) -> Bool {
+            if left.storageFaults != right.storageFaults { return left.storageFaults < right.storageFaults }
             if left.isQuarantined != right.isQuarantined { return right.isQuarantined }
             if left.isEmulated != right.isEmulated { return right.isEmulated }
             return (left.unlinkedAdapters, left.antiAffinityPeers, right.affinityPeers, left.preference, right.freeMiB, left.index)
@@ -25,26 +28,12 @@ struct NodePool {
         }
     }
 
-    private struct VirtualCPU: Hashable {
-        var model: String
-        var features: [String]?
-        var addressBits: Int?
-
-        /// Omits the features, which are slow to hash and equal for most VMs.
-        func hash(into hasher: inout Hasher) { hasher.combine(model) }
-    }
-
-    /// Everything in a definition that ``NodeFacts/hardwareObstacle(for:)`` reads.
-    private struct Hardware: Hashable {
-        var machineType: String
-        var links: [String]
-        var trunks: [NetworkName]
-        var packages: [HostPackage]
-    }
-
-    private struct HardwareSupport {
-        var obstacle: String?
-        var unlinkedAdapters: Int
+    /// The requirements of a VM that one node does not meet.
+    private struct Shortfall {
+        /// The first one that prevents the start.
+        var obstacle: UnmetRequirement?
+        var storageFaults = 0
+        var unlinkedAdapters = 0
     }
 
     let ids: [NodeID]
@@ -54,16 +43,17 @@ struct NodePool {
     private var freeMiB: [Int]
     /// The number of VMs of each group, by node.
     private var groups: [String: [Int]] = [:]
-    private var cpuCache: [VirtualCPU: [String?]] = [:]
-    private var hardwareCache: [Hardware: [HardwareSupport]] = [:]
-    private var faultCache: [HostNeeds: [NodeObstacle?]] = [:]
+    /// The result of each requirement by node; empty if no node is known to fail it.
+    private var results: [StartRequirement: [UnmetRequirement?]] = [:]
+    private let check: StartCheck
     private let images: [ImageName: LibraryImage]
-    private let isDegraded: Bool
+    private let hasFaults: Bool
 
     /// - Parameter leaving: The VMs among `others` that are about to be placed.
     init(_ nodes: [NodeID: NodeFacts], others: some Sequence<ClusterMachine>, leaving: Set<VMName>, images: [ImageName: LibraryImage]) {
         self.images = images
-        isDegraded = nodes.values.contains { $0.condition?.isDegraded == true }
+        check = StartCheck(among: nodes.values)
+        hasFaults = nodes.values.contains { $0.condition?.hasFaults == true }
         ids = nodes.keys.sorted()
         facts = ids.compactMap { nodes[$0] }
         freeMiB = facts.map(\.memoryAvailableMiB)
@@ -75,23 +65,21 @@ struct NodePool {
     /// Scores the nodes that can and may run a VM.
     mutating func scores(for machine: ClusterMachine) -> [Score] {
         let policy = machine.policy ?? MachinePolicy()
-        let cpu = cpuObstacles(for: machine.machine.definition)
-        let hardware = support(for: machine.machine.definition)
         let (apart, together) = (policy.apart.flatMap { groups[$0] }, policy.together.flatMap { groups[$0] })
         let (isRunning, neededMiB) = (machine.desired == .running, machine.neededMemory + overheadMiB(of: machine))
-        let faults = faults(for: machine)
+        let shortfalls = shortfalls(for: machine)
         var scores: [Score] = []
         scores.reserveCapacity(ids.count)
         for index in ids.indices {
-            guard
-                !isRunning || freeMiB[index] >= neededMiB && cpu[index] == nil && hardware[index].obstacle == nil && faults?[index] == nil,
+            guard !isRunning || freeMiB[index] >= neededMiB && shortfalls?[index].obstacle == nil,
                 policy.possibleOwners.isEmpty || policy.possibleOwners.contains(facts[index].node)
             else { continue }
             scores.append(
                 Score(
-                    isQuarantined: facts[index].isQuarantined == true, isEmulated: facts[index].acceleration != .kvm,
-                    unlinkedAdapters: hardware[index].unlinkedAdapters,
-                    antiAffinityPeers: apart?[index] ?? 0, affinityPeers: together?[index] ?? 0,
+                    storageFaults: shortfalls?[index].storageFaults ?? 0, isQuarantined: facts[index].isQuarantined == true,
+                    isEmulated: facts[index].acceleration != .kvm,
+                    unlinkedAdapters: shortfalls?[index].unlinkedAdapters ?? 0, antiAffinityPeers: apart?[index] ?? 0,
+                    affinityPeers: together?[index] ?? 0,
                     preference: policy.preferredOwners.firstIndex(of: facts[index].node) ?? policy.preferredOwners.count,
                     freeMiB: freeMiB[index], index: index))
         }
@@ -109,15 +97,18 @@ struct NodePool {
     /// - Parameter node: Limits the explanation to one node of the pool.
     mutating func rejection(of machine: ClusterMachine, on node: NodeName? = nil) -> String {
         guard !ids.isEmpty else { return "No node is available to run VMs." }
-        let cpu = cpuObstacles(for: machine.machine.definition)
         let owners = machine.policy?.possibleOwners ?? []
         let allowed = ids.indices.filter { owners.contains(facts[$0].node) }
         let few = (allowed + ids.indices.filter { !allowed.contains($0) }).prefix(ids.count <= 5 ? 5 : 3).sorted()
         let listed = node == nil ? few : ids.indices.filter { facts[$0].node == node }
-        let faults = faults(for: machine)
-        var reasons = listed.compactMap { index in
-            facts[index].lack(for: machine, free: freeMiB[index] - overheadMiB(of: machine), cpuObstacle: cpu[index], fault: faults?[index])
-                .map { facts[index].node.rawValue + " " + $0 }
+        let shortfalls = shortfalls(for: machine)
+        var reasons = listed.compactMap { index -> String? in
+            let (name, free) = (facts[index].node, freeMiB[index] - overheadMiB(of: machine))
+            if !owners.isEmpty, !owners.contains(name) { return "\(name) is not a possible owner" }
+            guard machine.desired == .running else { return nil }
+            if let obstacle = shortfalls?[index].obstacle { return obstacle.text }
+            guard free < machine.neededMemory else { return nil }
+            return "\(name) has \(max(free, 0)) MiB of free memory, but the VM needs \(machine.neededMemory) MiB"
         }
         if node == nil, listed.count < ids.count { reasons.append("the other \(ids.count - listed.count) nodes cannot run the VM either") }
         return reasons.joined(separator: "; ") + "."
@@ -125,31 +116,42 @@ struct NodePool {
 
     /// The obstacle of the node that comes closest to running a VM that no node can run.
     mutating func rejectionCause(of machine: ClusterMachine) -> VMForecast.Cause {
-        let cpu = cpuObstacles(for: machine.machine.definition)
-        let hardware = support(for: machine.machine.definition)
-        let faults = faults(for: machine)
+        let shortfalls = shortfalls(for: machine)
         let owners = machine.policy?.possibleOwners ?? []
         var cause: VMForecast.Cause = ids.isEmpty ? .noNode : .possibleOwners
         for index in ids.indices where owners.isEmpty || owners.contains(facts[index].node) {
-            if cpu[index] == nil, hardware[index].obstacle == nil {
-                guard let fault = faults?[index] else { return .capacity }
-                cause = fault.cause
-            } else if cause == .possibleOwners {
-                cause = .incompatible
-            }
+            guard let obstacle = shortfalls?[index].obstacle else { return .capacity }
+            if obstacle.cause != .incompatible || cause == .possibleOwners { cause = obstacle.cause }
         }
         return cause
     }
 
-    /// The obstacles from the condition of each node and from the VM's saved state; nil if there can be none.
-    private mutating func faults(for machine: ClusterMachine) -> [NodeObstacle?]? {
-        guard isDegraded || machine.savedState != nil else { return nil }
-        let needs = HostNeeds(of: machine, images: images)
-        let found = faultCache[needs] ?? facts.map { $0.condition?.obstacle(for: needs) }
-        faultCache[needs] = found
-        guard let image = machine.savedState else { return found }
-        return zip(found, facts).map { fault, node in fault ?? image.obstacle(on: node).map { NodeObstacle(cause: .incompatible, text: $0) }
+    /// Evaluates the ``StartRequirement``s of a VM for each node; nil if no node is known to fail any.
+    private mutating func shortfalls(for machine: ClusterMachine) -> [Shortfall]? {
+        var requirements = StartRequirement.platform(for: machine) + StartRequirement.networks(for: machine)
+        if hasFaults { requirements += StartRequirement.probed(for: machine, images: images) }
+        var shortfalls: [Shortfall]?
+        for requirement in requirements {
+            let found = result(of: requirement)
+            guard !found.isEmpty else { continue }
+            if shortfalls == nil { shortfalls = Array(repeating: Shortfall(), count: ids.count) }
+            for index in found.indices {
+                guard let unmet = found[index] else { continue }
+                if unmet.severity == .blocking, shortfalls?[index].obstacle == nil { shortfalls?[index].obstacle = unmet }
+                if unmet.cause == .storage { shortfalls?[index].storageFaults += 1 }
+                if unmet.cause == .network { shortfalls?[index].unlinkedAdapters += 1 }
+            }
         }
+        return shortfalls
+    }
+
+    /// An unknown fact does not count, because it must not block or redirect a failover.
+    private mutating func result(of requirement: StartRequirement) -> [UnmetRequirement?] {
+        if let known = results[requirement] { return known }
+        var found = facts.map { node in check.unmet(requirement, on: node).flatMap { $0.severity > .unknown ? $0 : nil } }
+        if found.allSatisfy({ $0 == nil }) { found = [] }
+        results[requirement] = found
+        return found
     }
 
     private func overheadMiB(of machine: ClusterMachine) -> Int {
@@ -161,27 +163,5 @@ struct NodePool {
         for case let group? in [machine.policy?.apart, machine.policy?.together] {
             groups[group, default: Array(repeating: 0, count: count)][index] += 1
         }
-    }
-
-    private mutating func cpuObstacles(for definition: VMDefinition) -> [String?] {
-        let key = VirtualCPU(model: definition.cpuModel, features: definition.cpuFeatures, addressBits: definition.addressBits)
-        if let known = cpuCache[key] { return known }
-        let found = facts.map { $0.cpuObstacle(for: definition) }
-        cpuCache[key] = found
-        return found
-    }
-
-    private mutating func support(for definition: VMDefinition) -> [HardwareSupport] {
-        let key = Hardware(
-            machineType: definition.machineType, links: definition.interfaces.map(\.link),
-            trunks: definition.interfaces.compactMap { $0.vlans == nil ? nil : $0.network },
-            packages: HostPackage.allCases.filter(definition.needs))
-        if let known = hardwareCache[key] { return known }
-        let found = facts.map {
-            HardwareSupport(
-                obstacle: $0.hardwareObstacle(for: definition), unlinkedAdapters: definition.interfaces.count(where: $0.isUnlinked))
-        }
-        hardwareCache[key] = found
-        return found
     }
 }

@@ -12,7 +12,7 @@ public struct Placement: Hashable, Sendable {
 
 /// Gives each machine a node, those of high priority first and then the largest, since they fit worst.
 ///
-/// Among the nodes that can run a machine and may, it is one that is not quarantined; then one with KVM; then one whose bridges have a link; then one that keeps it apart from those it must be apart from; then one that has those it
+/// Among the nodes that can run a machine and may, it is one with full access to its storage; then one that is not quarantined; then one with KVM; then one whose bridges have a link; then one that keeps it apart from those it must be apart from; then one that has those it
 /// belongs to; then the one that it prefers; then the one that has the most memory free.
 ///
 /// Pure, and the same for the same input: what a node has free was asked before.
@@ -56,36 +56,6 @@ extension ClusterState {
 extension ClusterMachine {
     var neededMemory: Int { desired == .running ? machine.definition.memoryMiB : 0 }
     public var rank: Int { (policy?.priority ?? .normal).position }
-}
-
-extension NodeFacts {
-    /// Why a node cannot run a machine, or may not; nil when it can.
-    ///
-    /// - Parameter free: Memory in MiB that is left on it.
-    func lack(for machine: ClusterMachine, free: Int) -> String? {
-        let fault = condition.flatMap { $0.isDegraded ? $0.obstacle(for: HostNeeds(of: machine, images: [:])) : nil }
-        return lack(for: machine, free: free, cpuObstacle: cpuObstacle(for: machine.machine.definition), fault: fault)
-    }
-
-    func lack(for machine: ClusterMachine, free: Int, cpuObstacle: String?, fault: NodeObstacle?) -> String? {
-        let owners = machine.policy?.possibleOwners ?? []
-        if !owners.isEmpty, !owners.contains(node) { return "is not a possible owner" }
-        guard machine.desired == .running else { return nil }
-        let needed = machine.neededMemory
-        if let cpuObstacle { return cpuObstacle }
-        if let obstacle = machine.savedState?.obstacle(on: self) { return obstacle }
-        if let fault { return hardwareObstacle(for: machine.machine.definition) ?? fault.text }
-        if free < needed { return "has \(max(free, 0)) MiB of free memory, but the VM needs \(needed) MiB" }
-        return hardwareObstacle(for: machine.machine.definition)
-    }
-
-    /// The machine type, network or package that the node lacks for a VM. ``NodePool`` caches the result by these inputs.
-    func hardwareObstacle(for definition: VMDefinition) -> String? {
-        if !machineTypes.contains(definition.machineType) { return "does not support the machine type \(definition.machineType)" }
-        if let lack = definition.interfaces.lazy.compactMap({ self.lack(for: $0) }).first { return lack }
-        if let package = missingPackages?.first(where: definition.needs) { return "lacks the Debian package \(package.rawValue)" }
-        return nil
-    }
 }
 
 extension ClusterMachine {

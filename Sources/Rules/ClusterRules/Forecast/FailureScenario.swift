@@ -8,6 +8,8 @@ struct FailureScenario {
     private let state: ClusterState
     private let failed: Set<NodeID>
     private let facts: [NodeID: NodeFacts]
+    /// It includes the failed nodes, because their bridges show which uplinks the VMs have now.
+    private let check: StartCheck
     private let survivors: [ClusterNode]
     /// The nodes that might receive VMs, but whose facts are missing.
     private let unresponsive: [ClusterNode]
@@ -20,6 +22,7 @@ struct FailureScenario {
         let isolated = remaining.filter { $0.state == .isolated }
         (self.state, self.failed, self.victims) = (state, failed, victims)
         self.facts = facts.filter { !victims.contains($0.key) }
+        check = StartCheck(among: facts.values, labels: state.volumes)
         survivors = remaining.filter { $0.presence == .up }
         quorum = QuorumForecast(survivors: survivors, isolated: isolated, facts: facts, in: state)
         unresponsive =
@@ -48,7 +51,7 @@ struct FailureScenario {
         for index in orphans.indices where orphans[index].reasonToStayOff(at: now) != nil { reassigned[index].desired = .stopped }
         let placement = state.failoverPlacement(of: reassigned, on: state.destinations(among: facts), beside: others)
         let fences = fences(of: orphans)
-        let uncertain = facts.filter { !isComplete($0.value.condition) }
+        let uncertain = facts.filter { !isFaultless($0.value) }
         let unavailable = unavailableNodes
         // If no node remains, placement gives the more useful reason.
         let quorumStep = survivors.isEmpty && unresponsive.isEmpty ? StepForecast(succeeds: .unknown) : quorum.step
@@ -58,11 +61,16 @@ struct FailureScenario {
             let target = placement.nodes[vm.name]
             let destination = target.flatMap { facts[$0] }
             let policy = vm.reasonToStayOff(at: now) ?? vm.crashPolicyObstacle
-            let doubt = target.flatMap { uncertain[$0] }.flatMap { state.assumption(about: $0, for: vm) }
+            let concern = target.flatMap { uncertain[$0] }.flatMap {
+                check.concern(about: $0, for: vm.starting, images: state.images ?? [:])
+            }
+            let doubt = concern?.severity == .unknown ? concern?.message : nil
+            let confinement = hostOnlyObstacle(of: vm)
             let steps: [(cause: VMForecast.Cause, step: StepForecast)] = [
                 (.policy, StepForecast(succeeds: Certainty(policy == nil), reason: policy ?? "")),
                 (.quorum, quorumStep),
                 (placement.causes[vm.name] ?? .unknown, step(placing: vm, placement, unavailable: unavailable)),
+                (.incompatible, StepForecast(succeeds: Certainty(confinement == nil), reason: confinement ?? "")),
                 (.unknown, StepForecast(succeeds: doubt == nil ? .yes : .unknown, reason: doubt ?? "")),
                 (.fencing, fences[vm.owner] ?? StepForecast(succeeds: .yes)),
             ]
@@ -72,11 +80,7 @@ struct FailureScenario {
                 (forecast.outcome, forecast.cause) = (fails ? .down : .unknown, fails ? worst.cause : .unknown)
                 forecast.reason = worst.step.reason
             } else if let node = destination {
-                forecast.destination = node.node
-                if let adapter = vm.startDefinition.interfaces.first(where: node.isUnlinked) {
-                    forecast.cause = .network
-                    forecast.reason = "The uplink of \(adapter.network?.rawValue ?? adapter.bridge) on \(node.node) is down."
-                }
+                (forecast.destination, forecast.cause, forecast.reason) = (node.node, concern?.cause, concern.map { $0.text + "." })
             }
             outcomes[vm.name] = forecast
         }
@@ -113,9 +117,18 @@ struct FailureScenario {
             .map { " \($0.name) is \($0.state.rawValue)." }.joined()
     }
 
-    private func isComplete(_ condition: NodeCondition?) -> Bool {
-        guard let condition, condition.missingFiles != nil else { return false }
+    /// Whether ``StartCheck/concern(about:for:images:)`` would find nothing for any VM.
+    private func isFaultless(_ node: NodeFacts) -> Bool {
+        guard let condition = node.condition, !condition.hasFaults, node.unlinkedBridges == nil, node.bridgeFaults == nil,
+            node.networks?.values.contains(where: { $0.isUnlinked == true }) != true
+        else { return false }
         return state.volumes.keys.allSatisfy { condition.access(to: $0) ?? .pending != .pending }
+    }
+
+    /// Every node rejects the start of a VM in a network without an uplink, unless it is the only possible owner.
+    private func hostOnlyObstacle(of vm: ClusterMachine) -> String? {
+        guard state.machineNetworks != nil, vm.policy?.possibleOwners.count != 1 else { return nil }
+        return state.hostOnlyNetworks(of: vm).min().map { "The network \($0) has no uplink, so the VM cannot start on another node." }
     }
 }
 

@@ -18,7 +18,9 @@ struct FencingForecast {
             let condition = facts[node.id]?.condition
             let registrations = volumes.map { Self.certainty(of: condition?.access(to: $0), needsRegistration: true) }
             let blocklists = volumes.filter { state.backends?[$0]?.rbd != nil }.map { Certainty(condition?.backend(of: $0)?.canFence) }
-            result[node.id] = (registrations + blocklists).min() ?? .yes
+            // A fence reads from every placement group, but an OSD that the node misses may be the primary of none.
+            let osds: Certainty = condition?.volumes.contains { $0.osdFault != nil } == true ? .unknown : .yes
+            result[node.id] = (registrations + blocklists + [osds]).min() ?? .yes
         }
     }
 
@@ -45,7 +47,7 @@ struct FencingForecast {
             if facts[leader]?.disks.contains(disk) == false {
                 return others.map { Certainty(facts[$0]?.disks.contains(disk)) }.max() ?? .no
             }
-            return own == .no ? others.map { reaches($0, disk) }.max() ?? .no : own
+            return isUnreachable(disk, from: leader) ? others.map { reaches($0, disk) }.max() ?? .no : own
         }
         // An isolation limit ends the wait, possibly much later.
         return max(detects.max() ?? .yes, state.isolationLimitSeconds == nil ? .no : .unknown)
@@ -55,17 +57,27 @@ struct FencingForecast {
         switch level {
         case .reservations:
             // The leader asks the other nodes only if it has lost a volume.
-            let delegates = volumes.contains { facts[leader]?.disks.contains($0) == false || reaches(leader, $0) == .no }
+            let delegates = volumes.contains { facts[leader]?.disks.contains($0) == false || isUnreachable($0, from: leader) }
             return (delegates ? preempts.values.max() : preempts[leader]) ?? .no
         case .agent: return Certainty(facts[leader]?.condition?.fenceDevices[victim.name.rawValue])
         case .watchdog:
             // The leader writes the reset request to every volume.
-            return state.hasLevel(ClusterState.isolationLevel) ? volumes.map { reaches(leader, $0) }.min() ?? .yes : .yes
+            return state.hasLevel(ClusterState.isolationLevel) ? volumes.map { writes(leader, $0) }.min() ?? .yes : .yes
         }
     }
 
+    private func volume(_ disk: DiskID, on node: NodeID) -> VolumeCondition? { facts[node]?.condition?.volumes.first { $0.disk == disk } }
+
+    private func isUnreachable(_ disk: DiskID, from node: NodeID) -> Bool { volume(disk, on: node)?.isUnreachable == true }
+
     private func reaches(_ node: NodeID, _ disk: DiskID) -> Certainty {
-        Self.certainty(of: facts[node]?.condition?.access(to: disk), needsRegistration: false)
+        let volume = volume(disk, on: node)
+        return min(Self.certainty(of: volume?.access, needsRegistration: false), volume?.osdFault == nil ? .yes : .unknown)
+    }
+
+    private func writes(_ node: NodeID, _ disk: DiskID) -> Certainty {
+        guard let fault = volume(disk, on: node)?.writeFault else { return reaches(node, disk) }
+        return min(reaches(node, disk), fault.severity == .blocking ? .no : .unknown)
     }
 
     private static func certainty(of access: VolumeCondition.Access?, needsRegistration: Bool) -> Certainty {
@@ -84,6 +96,9 @@ struct FencingForecast {
         }
         if let volume = condition.volumes.first(where: { state.backends?[$0.disk]?.rbd != nil && $0.backend?.canFence != true }) {
             return volume.backend?.problems.first?.description ?? "\(node.name) has not checked the Ceph volume \(volume.label) yet."
+        }
+        if let fault = condition.volumes.lazy.compactMap({ $0.osdFault ?? (victim.watchdogSeconds == nil ? nil : $0.writeFault) }).first {
+            return "\(node.name) \(fault.problem)."
         }
         guard let unreserved = condition.volumes.first(where: { $0.access == .unreserved }) else {
             return "\(node.name) is not registered with all volumes yet."

@@ -17,6 +17,7 @@ struct NodeFindings {
         (cluster, self.conditions, responding) = (state, current.compactMapValues(\.self), Set(current.keys))
         for node in state.nodes.values.sorted(by: { $0.id < $1.id }) {
             checkPresence(of: node)
+            if node.presence == .up { checkFenceDevice(of: node) }
             guard let condition = self.conditions[node.id] else { continue }
             checkResources(of: node, condition)
             checkLinks(of: node, condition)
@@ -36,9 +37,15 @@ struct NodeFindings {
         switch alert.kind {
         case .storage, .storagePath:
             guard let disk = cluster.volumes.first(where: { $0.value == alert.item })?.key else { return .off }
-            return [.registered, .unreserved].contains(condition.access(to: disk)) ? .protected : .unknown
+            guard let volume = condition.volumes.first(where: { $0.disk == disk }), [.registered, .unreserved].contains(volume.access)
+            else { return .unknown }
+            return alert.kind == .storagePath || volume.writeFault == nil && volume.osdFault == nil ? .protected : .unknown
         case .witness: return cluster.witness.witness == .none ? .off : condition.hasWitnessAccess == true ? .protected : .unknown
-        case .fencing: return node.fenceDevice == nil ? .off : fenceResults(for: node).isEmpty ? .unknown : .protected
+        case .fencing:
+            guard node.fenceDevice != nil else { return .off }
+            // The node whose test failed may be the one that does not report.
+            let isComplete = cluster.nodes.keys.allSatisfy { $0 == node.id || conditions[$0] != nil }
+            return isComplete && !fenceResults(for: node).isEmpty ? .protected : .unknown
         case .uplink: return condition.links.contains { $0.kind == .uplink && $0.name == alert.item } ? .protected : .off
         case .clusterLink:
             // A link works if it reaches at least one other node.
@@ -95,17 +102,43 @@ struct NodeFindings {
                     .storage, .unknown, "\(name) has not confirmed its access to \(Self.volumes(unknown)).", remedy: storageRemedy,
                     node: name))
         }
+        checkProbes(of: node, condition)
         if condition.hasWitnessAccess == false, cluster.witness.isUsable {
             add(.witness, on: node, "\(name) cannot access the witness.", remedy: "Run `apus cluster quorum` on \(name) to see the cause.")
         }
         if let problem = condition.systemDiskProblem ?? (condition.storesConfiguration ? nil : "cannot store the configuration") {
             add(.systemDisk, on: node, "\(name) \(problem).", remedy: "Free space on the system disk of \(name), and check it for errors.")
         }
-        if node.fenceDevice != nil, fenceResults(for: node).contains(false) {
-            add(
-                .fencing, on: node, "The fence device of \(name) does not work from every node.",
-                remedy: "Check its address, credentials and network.")
+    }
+
+    /// Facilities that only some VMs need appear in the forecast of those VMs.
+    private mutating func checkProbes(of node: ClusterNode, _ condition: NodeCondition) {
+        func append(_ fault: NodeFault, as kind: ProtectionProblem.Kind) {
+            let verdict: ProtectionVerdict = fault.severity == .unknown ? .unknown : .warning
+            problems.append(.init(kind, verdict, "\(node.name) \(fault.problem).", remedy: fault.remedy, node: node.name))
         }
+        for volume in condition.volumes where volume.access != .failed {
+            guard let fault = [volume.osdFault, volume.writeFault].compactMap(\.self).max(by: { $0.severity < $1.severity }) else {
+                continue
+            }
+            append(fault, as: .storage)
+            if fault.severity > .unknown { faults.updateValue(nil, forKey: ProtectionAlert(.storage, node: node.id, item: volume.label)) }
+        }
+        for facility in HostFacility.allCases where facility.isAlwaysNeeded {
+            if let fault = condition.facilityFaults?[facility.rawValue] { append(fault, as: .node) }
+        }
+    }
+
+    /// A recorded failure stands until a node reports a success, also if the node that found it is gone.
+    private mutating func checkFenceDevice(of node: ClusterNode) {
+        guard node.fenceDevice != nil else { return }
+        let testers = conditions.filter { $0.value.fenceDevices[node.name.rawValue] == false }.keys.sorted().map { cluster.name(of: $0) }
+        let isRecorded = cluster.protectionAlerts?.contains(ProtectionAlert(.fencing, node: node.id, item: nil)) == true
+        guard !testers.isEmpty || isRecorded && fenceResults(for: node).isEmpty else { return }
+        add(
+            .fencing, on: node, "The fence device of \(node.name) does not work from every node.",
+            remedy: (testers.isEmpty ? "" : "It failed on \(abbreviatedList(testers)). ")
+                + "Check its address, credentials and network. Then run: apus node fencing \(node.name) --test")
     }
 
     private mutating func checkLinks(of node: ClusterNode, _ condition: NodeCondition) {
@@ -120,7 +153,7 @@ struct NodeFindings {
         for uplink in Set((down[.uplink] ?? []).map(\.name)) {
             add(
                 .uplink, on: node, items: [uplink], "The uplink \(uplink) of \(node.name) is down.",
-                remedy: "Check its cable and switch port.")
+                remedy: "Check its cable and switch port, and that it forwards in a bridge that is up. See: bridge link show")
         }
         for link in down[.cluster] ?? [] {
             guard let peer = cluster.node(named: NodeName(unchecked: link.target)), peer.presence == .up else { continue }

@@ -9,6 +9,7 @@ struct ReplicaPacker {
     private let unresponsive: [NodeName]
     /// Names a few nodes that accept no VMs.
     private let unavailable: String
+    private let check: StartCheck
     private var pool: NodePool
     private var space: FailoverSpace
     private var placement = ReplicaPlacement()
@@ -19,6 +20,7 @@ struct ReplicaPacker {
         let nodes = state.nodes.values.sorted { $0.id < $1.id }
         unresponsive = nodes.filter { state.acceptsVMs($0.id) && facts[$0.id] == nil }.map(\.name)
         unavailable = nodes.filter { !state.acceptsVMs($0.id) }.prefix(3).map { " \($0.name) is \($0.state.rawValue)." }.joined()
+        check = StartCheck(among: facts.values, labels: state.volumes)
         pool = NodePool(
             state.destinations(among: facts), others: state.machines.values, leaving: Set(vms.map(\.name)), images: state.images ?? [:])
         pool.countsOverhead = true
@@ -39,8 +41,11 @@ struct ReplicaPacker {
     private func preparationProblem(of vm: ClusterMachine) -> String? {
         let owner = state.name(of: vm.owner)
         guard state.nodes[vm.owner]?.presence == .up else { return "\(owner) is down, and the cluster has not reassigned the VM." }
-        if let volume = facts[vm.owner]?.condition?.volumes.first(where: { $0.access == .failed && vm.machine.disks.contains($0.disk) }) {
-            return "\(owner) owns the VM and cannot access the volume \(volume.label)."
+        for volume in facts[vm.owner]?.condition?.volumes ?? [] {
+            guard volume.access == .failed || volume.writeFault?.severity == .blocking, vm.machine.disks.contains(volume.disk) else {
+                continue
+            }
+            return "\(owner) owns the VM and cannot \(volume.access == .failed ? "access" : "write to") the volume \(volume.label)."
         }
         // The promotion of a replica empties a drive whose image is missing.
         let images = vm.isStandby ? [] : (vm.machine.definition.cdroms ?? []).compactMap(\.image)
@@ -92,7 +97,10 @@ struct ReplicaPacker {
         if let best = scores(for: vm).filter({ required == nil || pool.facts[$0.index].node == required }).min() {
             pool.assign(vm, to: best.index)
             placement.nodes[vm.name] = pool.facts[best.index].node
-            placement.assumptions[vm.name] = assumption(about: pool.facts[best.index], for: vm)
+            let concern = check.concern(about: pool.facts[best.index], for: vm, images: state.images ?? [:])
+            let isUnknown = concern?.severity == .unknown
+            placement.assumptions[vm.name] = assumption(about: pool.facts[best.index], for: vm, unknown: isUnknown ? concern : nil)
+            placement.impairments[vm.name] = isUnknown ? nil : concern?.message
             return
         }
         let owners = vm.policy?.possibleOwners ?? []
@@ -110,13 +118,13 @@ struct ReplicaPacker {
         placement.problems[vm.name] = reasons.joined(separator: " ") + unavailable
     }
 
-    private func assumption(about node: NodeFacts, for vm: ClusterMachine) -> String? {
+    private func assumption(about node: NodeFacts, for vm: ClusterMachine, unknown: UnmetRequirement?) -> String? {
         if facts[vm.owner] == nil { return "\(state.name(of: vm.owner)) owns the VM and does not respond." }
         // Nodes check only the files that the configuration names.
         let checked = state.machines[vm.name].map { $0.machine.definition.bootFiles + $0.startDefinition.bootFiles } ?? []
         if let file = vm.machine.definition.bootFiles.first(where: { !checked.contains($0) }) {
             return "The recovery point needs the file \(file). Make sure that \(node.node) has it."
         }
-        return state.assumption(about: node, for: vm) ?? space.assumption(about: vm.name, in: state)
+        return unknown?.message ?? space.assumption(about: vm.name, in: state)
     }
 }

@@ -13,6 +13,8 @@ public struct ReplicaPlacement: Hashable, Sendable {
     public internal(set) var losingPoints: [VMName: String] = [:]
     /// The unknown fact that the start of a VM in ``nodes`` depends on. It never blocks a failover.
     public internal(set) var assumptions: [VMName: String] = [:]
+    /// Why a VM in ``nodes`` would not work properly on its node. It never blocks a failover.
+    public internal(set) var impairments: [VMName: String] = [:]
     /// The test copies that must be powered off first, sorted by name.
     public internal(set) var displacedCopies: [VMName] = []
 }
@@ -95,6 +97,8 @@ extension ClusterState {
                 var status = ProtectionStatus(.protected, destination: placement.nodes[vm.name])
                 if let problem = placement.problems[vm.name] {
                     status = ProtectionStatus(.unprotected, reason: "A site failover could not start the VM: \(problem)")
+                } else if let impairment = placement.impairments[vm.name] {
+                    status = ProtectionStatus(.unprotected, reason: "The VM might not work after a site failover. \(impairment)")
                 } else if let assumption = placement.assumptions[vm.name] {
                     status = ProtectionStatus(.unknown, reason: "A site failover might not start the VM. \(assumption)")
                 }
@@ -108,6 +112,7 @@ extension ClusterState {
     public func startWarnings(about vm: ClusterMachine, in placement: ReplicaPlacement) -> [String] {
         guard let node = placement.nodes[vm.name] else { return [] }
         var warnings = placement.assumptions[vm.name].map { ["\(vm.name) might not start. \($0)"] } ?? []
+        if let impairment = placement.impairments[vm.name] { warnings.append("\(vm.name) might not work. \(impairment)") }
         if let network = hostOnlyNetworks(of: vm).min(), vm.policy?.possibleOwners != [node] {
             warnings.append("The failover restricts \(vm.name) to one node, because network \(network) has no uplink.")
         }

@@ -1,0 +1,95 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Foundation
+import NodeContext
+import SharedDisks
+import Testing
+
+@testable import NodeHost
+@testable import NodeStorage
+@testable import VMRuntime
+
+@Suite("Probes of a standby node", .timeLimit(.minutes(2)))
+struct StandbyProbeTests {
+    @Test("A write-protected volume blocks starts at once, and another failure counts when it repeats")
+    func writeHistory() {
+        var history = WriteProbe.History()
+        let now = ContinuousClock.now
+        func severity(after outcome: WriteTestSector.Outcome) -> NodeFault.Severity? {
+            history.record(outcome)
+            return history.fault(ofVolume: "data", at: now)?.severity
+        }
+        let conflict = WriteTestSector.Outcome.failed(.reservationConflict(disk: "naa.1", command: "WRITE(16)"))
+        let outcomes = [conflict, .written, conflict, .written, conflict, conflict, .writeProtected, .outOfSpace, .otherContent, .written]
+        #expect(outcomes.map(severity) == [.unknown, nil, nil, nil, nil, .degraded, .blocking, .degraded, .degraded, nil])
+        history.startedAt = now
+        #expect(history.fault(ofVolume: "data", at: now + .seconds(19)) == nil)
+        #expect(history.fault(ofVolume: "data", at: now + .seconds(20))?.severity == .degraded)
+    }
+
+    @Test("A bridge that has lost its uplink is told apart from one that never had any")
+    func bridges() {
+        let inspector = BridgeInspector()
+        func fault(isUp: Bool = true, _ uplinks: [BridgeInspector.Bridge.Uplink], host: [String] = ["eno1"]) -> BridgeFault? {
+            inspector.faults(of: ["br0": BridgeInspector.Bridge(isUp: isUp, uplinks: uplinks)], exists: host.contains)?["br0"]
+        }
+        let working = BridgeInspector.Bridge.Uplink(name: "eno1", hasCarrier: true, isForwarding: true)
+        let blocked = BridgeInspector.Bridge.Uplink(name: "eno2", hasCarrier: true, isForwarding: false)
+        #expect(fault([]) == BridgeFault(.noUplink))
+        #expect(fault([blocked]) == BridgeFault(.blocked))
+        #expect(fault([working, blocked]) == nil)
+        #expect(fault(isUp: false, [working]) == BridgeFault(.down))
+        #expect(fault([]) == BridgeFault(.detached, uplink: "eno1"))
+        #expect(fault([], host: []) == BridgeFault(.noUplink))
+    }
+
+    @Test("A failed fence device stays failed after a restart, and in its own cluster only")
+    func fenceDevices() async throws {
+        let directory = "/tmp/apus-fence-\(UUID().uuidString.prefix(8))"
+        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        var state = try await MemoryLog(clock: TestClock()).state
+        state.nodes[n2.id]?.fenceDevice = FenceDevice(agent: "fence_ipmilan", options: [:])
+        let node = try #require(state.nodes[n2.id])
+        func restart() -> FenceDeviceResults { FenceDeviceResults(directory: directory, logger: silentLogger) }
+        func result(in state: ClusterState) -> Bool? { restart().update(in: state) { $0.result(for: node, isPrimary: true, at: $1) } }
+        #expect(result(in: state) == nil)
+        restart().record(false, for: node, in: state)
+        var other = state
+        other.identity = ClusterIdentity(id: UUID(), name: ClusterName(unchecked: "other"), createdAt: WallTime(milliseconds: 0))
+        #expect(result(in: other) == nil)
+        #expect(result(in: state) == false)
+        restart().record(true, for: node, in: state)
+        #expect(result(in: state) == nil)
+
+        let file = URL(filePath: directory + "/fence-devices.json")
+        try Data(#"{"version":1,"cluster":"\#(try #require(state.identity).id)","failed":[2]}"#.utf8).write(to: file)
+        #expect(result(in: state) == false)
+        try Data("damaged".utf8).write(to: file)
+        #expect(result(in: state) == false)
+    }
+}
+
+extension VMControllerTests {
+    @Test("an unmet requirement never rejects a start, but explains its failure or becomes a warning")
+    func unmetRequirement() async throws {
+        try await withController { rig in
+            _ = try await rig.boot()
+            try await rig.controller.stop(force: true)
+            var condition = NodeCondition()
+            condition.volumes = [VolumeCondition(disk: volume, label: "data", access: .registered)]
+            condition.volumes[0].writeFault = NodeFault(.blocking, "cannot write to the volume data", remedy: "Map it read-write.")
+            rig.controller.environment.condition.attach { [condition] _ in condition }
+            _ = try await rig.controller.ownFacts()
+            let explanation = "n1 cannot write to the volume data. Map it read-write."
+
+            await rig.node.setDuringLaunch { throw APIError(.failed, "QEMU exited.") }
+            await #expect { try await rig.controller.start() } throws: { ($0 as? APIError)?.message == "QEMU exited. " + explanation }
+            await rig.node.setDuringLaunch {}
+            #expect(try await rig.controller.start())
+            let warnings = rig.controller.environment.pendingEvents.all.filter { $0.sentence?.hasSuffix(explanation) == true }
+            #expect(warnings.map(\.severity) == [.warning])
+        }
+    }
+}
