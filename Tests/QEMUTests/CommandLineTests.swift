@@ -192,6 +192,19 @@ struct CommandLineTests {
         #expect(try QEMUCommandLine(Sample.machine(definition), on: settings).tpm == nil)
     }
 
+    @Test("Secure Boot and the TPM are independent of each other and of the guest", arguments: [nil, GuestSystem.windows], 0..<4)
+    func security(guest: GuestSystem?, combination: Int) throws {
+        let (secureBoot, tpm) = (combination & 1 != 0, combination & 2 != 0)
+        var definition = Sample.definition(firmware: .uefi, disks: 0)
+        (definition.guest, definition.secureBoot, definition.tpm) = (guest, secureBoot, tpm)
+        var settings = Sample.settings(for: definition)
+        settings.firmwareVariables = .nbd(socket: "/run/apus/data.sock", export: "web1/uefi-variables")
+        let commandLine = try QEMUCommandLine(Sample.machine(definition), on: settings)
+        #expect(commandLine.options("-machine")[0].contains(",smm=on") == secureBoot)
+        #expect(commandLine.options("-blockdev")[0].contains(".secboot.fd") == secureBoot)
+        #expect((commandLine.tpm != nil) == tpm && commandLine.arguments.contains("-tpmdev") == tpm)
+    }
+
     @Test("What the watched layout adds, word for word; everything else is as in the basic one")
     func watched() throws {
         let expected = [

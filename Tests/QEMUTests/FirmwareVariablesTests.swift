@@ -38,6 +38,26 @@ struct FirmwareVariablesTests {
         #expect(bytes == whole.bytes)
     }
 
+    @Test("Secure Boot is enabled in a store without keys, also after an interruption, and disabled without the loss of keys")
+    func enrollment() throws {
+        let (template, empty) = (try Self.template(), try Self.template("OVMF_VARS_4M.fd"))
+        let keys = [Variable.platformKey, .exchangeKeys, .trusted, .forbidden]
+        var whole = empty
+        #expect(whole.setSecureBoot(enabled: false).isEmpty)
+        var bytes = empty.bytes
+        for change in try whole.enrollKeys(from: template) {
+            var interrupted = try FirmwareVariables(bytes)
+            #expect(interrupted.value(of: .platformKey) == nil)
+            _ = try interrupted.enrollKeys(from: template)
+            #expect(keys.map(interrupted.value) == keys.map(template.value) && interrupted.value(of: .secureBootSwitch) == [1])
+            bytes.replaceSubrange(change.offset..<change.offset + change.bytes.count, with: change.bytes)
+        }
+        #expect(bytes == whole.bytes && bytes != empty.bytes)
+        #expect(whole.setSecureBoot(enabled: false).count == 1 && whole.value(of: .secureBootSwitch) == [0])
+        #expect(try whole.enrollKeys(from: template).isEmpty && keys.map(whole.value) == keys.map(template.value))
+        #expect(whole.setSecureBoot(enabled: true).count == 1 && whole.bytes == bytes)
+    }
+
     @Test("A firmware without keys gets none, and what is no firmware's is refused")
     func others() throws {
         var plain = try Self.template("OVMF_VARS_4M.fd")

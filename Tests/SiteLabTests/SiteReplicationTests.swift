@@ -281,7 +281,7 @@ struct SiteReplicationTests {
         .enabled(if: FileManager.default.fileExists(atPath: "/dev/fuse"), "A TPM needs /dev/fuse."))
     func firmware() async throws {
         try await TwoSites.run { sites in
-            let guest = try await sites.guest(1, type: .linux, starts: false, firmware: .uefi) { $0.guest = .windows }
+            let guest = try await sites.guest(1, type: .linux, starts: false, firmware: .uefi) { $0.tpm = true }
             let (name, tpmOffset) = (VirtualMachine.firmwareVariablesName, 528 << 10)
             try await guest.replicate(every: "1h")
             let initial = try await guest.content(of: name, at: sites.dr)

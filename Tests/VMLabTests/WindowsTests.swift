@@ -124,6 +124,41 @@ struct WindowsTests {
         try await machine.delete()
     }
 
+    @Test("Secure Boot and the TPM are switched separately, and the TPM keeps its state", .timeLimit(.minutes(20)))
+    func switching() async throws {
+        let stage = try MachinesTrait.get().stage
+        try await stage.lab.guest().makeImage(at: stage.node(n1).stateFolder + "/signed.img", options: ["--signed"])
+        let machine = GuestMachine(stage, number: 4)
+        var definition = VMDefinition(
+            name: machine.name, id: machine.id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .uefi,
+            disks: [VMDisk(name: "root", byteCount: 64 << 20)], interfaces: [])
+        definition.tpm = true
+        let client = try machine.client(n1)
+        _ = try await client.createMachine(CreateMachineRequest(definition: definition, image: "/var/lib/apus/signed.img"))
+        for (round, secureBoot) in [false, true, false].enumerated() {
+            try? FileManager.default.removeItem(atPath: machine.folder(on: n1) + "/serial.log")
+            _ = try await client.startMachine(machine.name)
+            try await awaitBoot(of: machine, on: n1)
+            let keys = try await newKeys(of: machine)
+            if secureBoot { #expect(keys == "1") }
+            #expect(try await machine.run("dmesg | grep -c 'Secure boot enabled'", on: n1) == (secureBoot ? "1" : "0"))
+            #expect(try await machine.run("ls /sys/class/tpm | wc -l", on: n1) == (secureBoot ? "0" : "1"))
+            if round == 0 { #expect(try await machine.run(Self.defineSpace, on: n1).hasPrefix("80020000001300000000")) }
+            for node in round < 2 ? [n2, n1] : [] {
+                let record = try await machine.record(of: machine.start(to: node), on: node == n1 ? n2 : n1)
+                #expect(record.outcome == .completed, "\(record.message)")
+                _ = try await machine.settle()
+            }
+            if !secureBoot { #expect(try await machine.run(Self.readSpace, on: n1).hasPrefix("80010000003e00000000")) }
+            // The first change waits for the next start, and the others apply to a stopped VM.
+            if round > 0 { _ = try await client.stopMachine(machine.name, force: true) }
+            (definition.secureBoot, definition.tpm) = (!secureBoot, secureBoot)
+            #expect(try await (change(to: definition, client).planned != nil) == (round == 0))
+            if round == 0 { _ = try await client.stopMachine(machine.name, force: true) }
+        }
+        try await machine.delete()
+    }
+
     /// How many of Microsoft's certificates of 2023 the guest's kernel has found in the firmware.
     private func newKeys(of machine: GuestMachine) async throws -> String? {
         var count: String?

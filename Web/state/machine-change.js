@@ -5,6 +5,7 @@ import { bootDevices } from './boot-order.js'
 import { hotAddHints, maximumsForm, maximumsOf } from './hot-add.js'
 import { limitSettings, limitsForm, withLimits } from './limits.js'
 import { hasOldKeys, isOn } from './machines.js'
+import { securityChange, securityOf } from './secure-boot.js'
 import { notesOf, tagProblem } from './tags.js'
 
 /**
@@ -27,6 +28,7 @@ export function formOf(machine) {
     name, memory: memoryMiB / 1024, vcpus, vnc, restarts: onCrash === 'restart', description, tags: tags.join(', '),
     // undefined where there is nothing to choose
     hasNewKeys: hasOldKeys(machine) ? false : undefined,
+    ...securityOf(wantedOf(machine)),
     limits: limitsForm(wantedOf(machine)),
     boot: wantedOf(machine).boot ?? [],
     ...maximumsForm(wantedOf(machine)),
@@ -82,7 +84,7 @@ export const isComplete = ({ name, memory, vcpus, disks, interfaces, tags }, kno
  * @param {VMDefinition} basis
  * @returns {VMDefinition}
  */
-export function changed({ name, memory, vcpus, maxMemory, maxVcpus, vnc, restarts, disks, interfaces, drives, hasNewKeys, limits, boot: order, ...notes }, basis) {
+export function changed({ name, memory, vcpus, maxMemory, maxVcpus, vnc, restarts, disks, interfaces, drives, hasNewKeys, secureBoot, tpm, limits, boot: order, ...notes }, basis) {
   const boot = order.filter(device => bootDevices({ disks, drives, interfaces }).includes(device))
   return {
     ...basis, name, memoryMiB: Math.round(memory * 1024), vcpus, vnc, onCrash: restarts ? 'restart' : 'stop',
@@ -94,7 +96,8 @@ export function changed({ name, memory, vcpus, maxMemory, maxVcpus, vnc, restart
     }),
     interfaces: interfaces.map(form => withLimits(adapterOf(form, basis.interfaces.find(({ name }) => name === form.name)), limits)),
     cdroms: drives.length ? drives.map(({ image }) => image ? { image } : {}) : undefined,
-    boot: boot.length ? boot : undefined, ...notesOf(notes), ...hasNewKeys && { secureBootKeys: '2023' },
+    boot: boot.length ? boot : undefined, ...notesOf(notes), ...hasNewKeys && secureBoot && { secureBootKeys: '2023' },
+    ...securityChange({ secureBoot, tpm }, basis),
   }
 }
 
@@ -141,7 +144,9 @@ export function settingsOf(form, basis) {
     ...form.boot.join() === (basis.boot ?? []).join() ? [] : setting('boot', basis.boot?.join(), next.boot?.join()),
     ...setting('vnc', basis.vnc ? 'yes' : 'no', next.vnc ? 'yes' : 'no'),
     ...setting('onCrash', basis.onCrash, next.onCrash),
-    ...setting('secureBootKeys', basis.secureBootKeys, next.secureBootKeys),
+    ...setting('secureBoot', securityOf(basis).secureBoot ? 'yes' : 'no', securityOf(next).secureBoot ? 'yes' : 'no'),
+    ...setting('tpm', securityOf(basis).tpm ? 'yes' : 'no', securityOf(next).tpm ? 'yes' : 'no'),
+    ...next.secureBootKeys ? setting('secureBootKeys', basis.secureBootKeys, next.secureBootKeys) : [],
     ...setting('description', basis.description && quoted(basis.description), next.description && quoted(next.description)),
     ...setting('tags', basis.tags?.join(), next.tags?.join()),
   ]

@@ -3,12 +3,14 @@ import { adapterOf, linkOf, newAdapter, newMAC } from './adapters.js'
 import { bootDevices } from './boot-order.js'
 import { cloudInitOf, emptyCloudInit } from './cloud-init.js'
 import { maximumsOf } from './hot-add.js'
+import { securityChange } from './secure-boot.js'
 import { notesOf } from './tags.js'
 
 /** What is asked for when a machine is made; the rest of its definition follows. */
 export const firstWish = {
   name: '', memory: 2, vcpus: 2, cpuModel: 'best', machineType: '', firmware: 'bios', vnc: true, isWindows: false, restarts: true, volume: '',
   image: '', cdrom: '', description: '', tags: '', cloudInit: emptyCloudInit, isTemplate: false, boot: /** @type {string[]} */ ([]), maxMemory: '', maxVcpus: '',
+  secureBoot: false, tpm: false,
   disks: /** @type {{ name: string, size: number, isThin: boolean, bus?: DiskBus }[]} */ ([{ name: 'system', size: 20, isThin: true }]),
   interfaces: [newAdapter('lan', '')],
 }
@@ -78,6 +80,7 @@ export const definitionOf = (wish, { bridges, machineTypes }) => ({
   cloudInit: wish.image ? cloudInitOf(wish.cloudInit, wish.interfaces) : undefined, isTemplate: wish.isTemplate || undefined,
   boot: wish.boot.some(device => bootDevicesOf(wish).includes(device)) ? wish.boot.filter(device => bootDevicesOf(wish).includes(device)) : undefined,
   guest: wish.isWindows ? 'windows' : undefined, ...notesOf(wish),
+  ...wish.firmware === 'uefi' && securityChange(wish, { firmware: { uefi: {} }, guest: wish.isWindows ? 'windows' : undefined }),
 })
 
 /**

@@ -1,4 +1,5 @@
 import { byName } from '../words/numbers.js'
+import { securityOf } from './secure-boot.js'
 
 /** @param {VMStatus} machine */
 export const nameOf = machine => machine.machine.definition.name
@@ -11,8 +12,8 @@ export const isTemplate = machine => machine.machine.definition.isTemplate === t
  * @param {VMStatus} machine
  */
 export function hasOldKeys({ planned, machine: { definition } }) {
-  const { guest, firmware, secureBootKeys } = planned ?? definition
-  return guest === 'windows' && 'uefi' in firmware && !secureBootKeys
+  const wanted = planned ?? definition
+  return securityOf(wanted).secureBoot && !wanted.secureBootKeys
 }
 
 /**

@@ -93,6 +93,17 @@ test('A copy is another machine to its guest, with a name that is free', () => {
   assert.deepEqual({ ...copy, name: 'web1', id: 'A', interfaces: definition.interfaces }, definition)
 })
 
+test('Secure Boot and the TPM change separately, and disabling Secure Boot removes its keys from the request', () => {
+  const windows = { ...definition, guest: 'windows', firmware: { uefi: {} }, secureBootKeys: '2023' }
+  const form = formOf({ machine: { definition: windows } })
+  assert.deepEqual([form.secureBoot, form.tpm, settingsOf(form, windows)], [true, true, []])
+  const next = changed({ ...form, secureBoot: false }, windows)
+  assert.deepEqual([next.secureBoot, next.tpm, next.secureBootKeys], [false, undefined, undefined])
+  assert.deepEqual(settingsOf({ ...form, secureBoot: false }, windows), ['secureBoot=no'])
+  const linux = { ...definition, firmware: { uefi: {} } }
+  assert.deepEqual(settingsOf({ ...formOf({ machine: { definition: linux } }), tpm: true }, linux), ['tpm=yes'])
+})
+
 test('Newer keys for Secure Boot are offered where they are missing, until somebody has agreed', () => {
   const old = { ...definition, guest: 'windows', firmware: { uefi: {} } }
   const form = formOf(machine({ machine: { definition: old } }))

@@ -319,6 +319,7 @@ interface ImportHost {
 
 interface ImportPreview {
   definition: VMDefinition  // A disk of size 0 gets the size of its image.
+  findings?: { message: string, outcome: 'changed' | 'guessed' | 'dropped' | 'ignored', settings: string[] }[]  // The warnings with their outcome. Every setting of the source that is not listed here is carried over.
   hardware: string[]  // Selected disk buses and adapter models, with reasons.
   images: Record<string, string>  // Source path of each disk.
   networks: { bridge: string, name: string }[]
@@ -863,8 +864,10 @@ interface VMDefinition {
   name: string
   onCrash: 'restart' | 'stop'
   pciLayout?: 'bridge' | 'root-ports'  // PCI layout of a Q35 VM. In a reply, absent means root-ports. If a request omits it, a new VM gets bridge and an existing VM keeps its layout.
+  secureBoot?: boolean  // Whether UEFI enforces Secure Boot. Absent means true for Windows with UEFI, and false for other VMs.
   secureBootKeys?: '2023'  // Secure Boot keys that the firmware trusts in addition to Microsoft's 2011 keys. New VMs get this setting automatically and keep it.
   tags?: string[]  // Tags for finding VMs. Tags are not case-sensitive.
+  tpm?: boolean  // Whether a UEFI VM has a TPM 2.0. Absent means true for Windows with UEFI, and false for other VMs.
   vcpus: number
   vnc: boolean
 }

@@ -22,6 +22,7 @@ import { ChangedDisks } from './changed-disks.js'
 import { Drives } from './drives.js'
 import { Maximums } from './hot-add.js'
 import { adapterCells } from './machine-devices.js'
+import { SecurityFields } from './secure-boot.js'
 import { nameProblem } from './machine-hardware.js'
 import { Notes } from './notes.js'
 import { Rows } from './rows.js'
@@ -148,7 +149,8 @@ function Fields({ machine, known, form, set }) {
     h(Part, { title: 'Options' }),
     h(CheckField, { label: 'Enable display (VNC)', hint: times.hardware, isOn: form.vnc, set: vnc => set({ vnc }) }),
     h(CheckField, { label: 'Restart after a crash', hint: times.restarts, isOn: form.restarts, set: restarts => set({ restarts }) }),
-    form.hasNewKeys !== undefined && h(CheckField, {
+    'uefi' in wantedOf(machine).firmware && h(SecurityFields, { form, set, hint: `${times.hardware ?? ''} After a change, BitLocker may ask for its recovery key.`.trim() }),
+    form.hasNewKeys !== undefined && form.secureBoot && h(CheckField, {
       label: 'Trust the newer Secure Boot keys (for systems that Microsoft has signed since 2026)', isOn: form.hasNewKeys, set: hasNewKeys => set({ hasNewKeys }),
       hint: `${times.hardware ?? ''} BitLocker may then ask for its recovery key, so keep the key ready.`.trim(),
     }),

@@ -3,6 +3,7 @@ import { CheckField, ChoiceField, TextField } from '../parts/fields.js'
 import { useCluster } from '../state/store.js'
 import { isOperatorName } from '../words/names.js'
 import { Maximums } from './hot-add.js'
+import { SecurityFields } from './secure-boot.js'
 
 /** @typedef {import('../state/machine-wish.js').MachineWish} MachineWish */
 
@@ -46,8 +47,9 @@ export function Hardware({ wish, set, machineTypes }) {
       })),
     h(CheckField, {
       label: 'Windows guest (adds Secure Boot and a TPM with UEFI)', isOn: wish.isWindows,
-      set: isWindows => set({ isWindows, firmware: isWindows ? 'uefi' : wish.firmware, vnc: isWindows || wish.vnc }),
+      set: isWindows => set({ isWindows, firmware: isWindows ? 'uefi' : wish.firmware, vnc: isWindows || wish.vnc, secureBoot: isWindows, tpm: isWindows }),
     }),
+    wish.firmware === 'uefi' && h(SecurityFields, { form: wish, set }),
     h('h3', 'Options'),
     h(CheckField, { label: 'Enable display (VNC)', isOn: wish.vnc, set: vnc => set({ vnc }) }),
     h(CheckField, { label: 'Restart after a crash', isOn: wish.restarts, set: restarts => set({ restarts }) }))

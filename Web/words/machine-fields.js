@@ -1,11 +1,16 @@
 import { placeOf } from '../state/adapters.js'
+import { securityOf } from '../state/secure-boot.js'
 import { busSuffix, modelSuffix } from './device-models.js'
 import { counted, grouped, listed } from './numbers.js'
 
 const firmwares = { bios: 'BIOS', uefi: 'UEFI', kernel: 'direct kernel boot' }
 
 /** @param {VMDefinition} definition */
-export const firmwareOf = ({ firmware }) => firmwares[/** @type {keyof typeof firmwares} */ (Object.keys(firmware)[0])]
+export function firmwareOf(definition) {
+  const { secureBoot, tpm } = securityOf(definition)
+  const features = [secureBoot && 'Secure Boot', tpm && 'a TPM'].filter(Boolean).join(' and ')
+  return firmwares[/** @type {keyof typeof firmwares} */ (Object.keys(definition.firmware)[0])] + (features && ` with ${features}`)
+}
 
 /** @param {VMDefinition} definition */
 export const afterCrash = ({ onCrash }) => onCrash === 'restart' ? 'Restart' : 'Stay stopped'
@@ -52,7 +57,7 @@ const fieldsOf = definition => new Map([
     pair(`Adapter ${adapter.name}`, `${placeOf(adapter)}, ${adapter.mac}${modelSuffix(adapter)}, allowed sources: ${sendersOf(adapter)}`)),
   ...(definition.cdroms ?? []).map(({ image }, index) => pair(driveName(index), image ?? 'Empty')),
   ['Boot order', listed(definition.boot ?? [], 'then') || 'Disk order'],
-  ['Secure Boot keys', definition.secureBootKeys ?? '2011'],
+  ['Secure Boot keys', securityOf(definition).secureBoot ? definition.secureBootKeys ?? '2011' : 'None'],
   ['Display', definition.vnc ? 'Yes' : 'No'],
   ['On crash', afterCrash(definition)],
   ['Description', definition.description ?? 'None'],

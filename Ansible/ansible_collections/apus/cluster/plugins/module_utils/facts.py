@@ -18,6 +18,7 @@ def vm_facts(status: dict[str, Any]) -> dict[str, Any]:
         if interface.get("mac") == adapter["mac"]
         for address in interface["addresses"]
     ]
+    is_windows_with_uefi = definition.get("guest") == "windows" and "uefi" in definition["firmware"]
     return {
         "name": definition["name"],
         "uuid": definition["id"].lower(),
@@ -27,6 +28,8 @@ def vm_facts(status: dict[str, Any]) -> dict[str, Any]:
         "node": status.get("owner"),
         "memory_mib": definition["memoryMiB"],
         "vcpus": definition["vcpus"],
+        "secure_boot": definition.get("secureBoot", is_windows_with_uefi),
+        "tpm": definition.get("tpm", is_windows_with_uefi),
         "restart_required": "planned" in status,
         "addresses": [str(address) for address in sorted(addresses, key=lambda address: address.version)],
         "operating_system": guest.get("operatingSystem"),

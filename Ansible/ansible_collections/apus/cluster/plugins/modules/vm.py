@@ -91,8 +91,8 @@ steps:
   elements: dict
 vm:
   description: >-
-    The C(name), C(uuid), C(description), C(tags), C(state), C(node), C(memory_mib), C(vcpus), C(restart_required), C(addresses) and
-    C(operating_system) of the VM. The last two require the guest agent.
+    The C(name), C(uuid), C(description), C(tags), C(state), C(node), C(memory_mib), C(vcpus), C(secure_boot), C(tpm),
+    C(restart_required), C(addresses) and C(operating_system) of the VM. The last two require the guest agent.
   returned: if the VM or its replica exists
   type: dict
 site:
