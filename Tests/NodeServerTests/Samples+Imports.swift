@@ -10,6 +10,7 @@ extension Samples {
         var request = ImportRequest(source: "ssh://root@old/web")
         (request.isWarm, request.firmware, request.diskBus, request.bridges) = (true, .uefi, .sata, ["LAN": "network:office"])
         var preview = ImportPreview(definition: definition)
+        preview.findings = [ImportFinding(.dropped, "The sound card is not imported.", settings: ["devices/sound"])]
         (preview.networks, preview.warnings) = ([ImportNetwork(name: "LAN", bridge: "br0")], ["The sound card is not imported."])
         var status = ImportStatus(name: definition.name, node: n1, source: request.source, isWarm: true, startedAt: moment)
         (status.phase, status.task, status.syncedAt) = (.ready, task, moment)

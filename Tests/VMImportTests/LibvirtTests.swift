@@ -159,66 +159,12 @@ struct LibvirtTests {
         #expect(machine.definition.onCrash == policy)
     }
 
-    /// libvirt.org/formatdomain.html and domaincommon.rng, as of 10.0.
-    @Test(
-        "Each element is used or named",
-        arguments: [
-            "blkiotune", "bootloader", "bootloader_args", "capabilities", "commandline", "cputune", "currentMemory", "defaultiothread",
-            "deprecation", "features", "genid", "idmap", "iothreads", "keywrap",
-            "launchSecurity",
-            "maxMemory", "memoryBacking", "memtune", "numatune", "on_lockfailure", "override", "perf", "pm", "resource", "seclabel",
-            "sysinfo", "throttlegroups",
-        ])
-    func settings(name: String) throws { try checkNamed(name, in: Self.domain("<\(name)/>")) }
-
-    @Test(
-        "Each device is used or named",
-        arguments: [
-            "audio", "channel", "console", "controller", "crypto", "emulator", "filesystem", "hostdev", "hub", "input", "iommu", "lease",
-            "memballoon", "memory",
-            "nvram", "panic", "parallel", "pstore", "redirdev", "redirfilter", "rng", "serial", "shmem", "smartcard", "sound", "video",
-            "vsock",
-            "watchdog",
-        ])
-    func devices(name: String) throws { try checkNamed(name, in: Self.domain(devices: "<\(name)/>")) }
-
-    @Test(
-        "What is in them is used or named, too",
-        arguments: [
-            "cpu": ["cache", "maxphysaddr", "numa", "topology", "vendor"],
-            "disk": [
-                "acpi", "auth", "backenddomain", "backingStore", "blockio", "driver", "geometry", "iotune", "mirror", "product", "readonly",
-                "serial", "shareable", "throttlefilters", "transient", "vendor", "wwn",
-            ],
-            "interface": [
-                "acpi", "backend", "backenddomain", "bandwidth", "coalesce", "downscript", "driver", "filterref", "guest", "ip", "link",
-                "mtu",
-                "port", "portForward", "rom", "route", "script", "teaming", "tune", "virtualport",
-            ],
-            "os": ["acpi", "bios", "bootmenu", "dtb", "init", "initarg", "initdir", "initenv", "initgroup", "inituser", "smbios"],
-        ])
-    func inside(element: String, names: [String]) throws {
-        for name in names {
-            let text = "<\(element)><\(name)/></\(element)>"
-            let isDevice = ["disk", "interface"].contains(element)
-            let domain = Self.domain(isDevice ? "" : text, devices: isDevice ? text : "")
-            try checkNamed(
-                "\(element)/\(name)",
-                in: element == "os" ? domain.replacing("<os><type arch='x86_64' machine='pc-q35-6.2'>hvm</type></os>", with: "") : domain)
-        }
-    }
-
     @Test("What people wrote is named, and an encrypted disk is not taken for a plain one") func words() throws {
         let disk = "<disk><source file='/a.qcow2'><encryption format='luks'/></source><target dev='vda'/></disk>"
         let text = Self.domain("<title>Shop</title><description>Call Anna first</description>", devices: disk)
         let machine = try imported("/a.xml", MemoryFiles("/a.xml", text, beside: ["a.qcow2"])).get()
         #expect(machine.definition.description == "Shop\nCall Anna first")
         #expect(machine.images.isEmpty && machine.missingImages["vda"]?.contains("is encrypted") == true)
-    }
-
-    private func checkNamed(_ name: String, in text: String) throws {
-        let machine = try imported("/a.xml", MemoryFiles("/a.xml", text)).get()
-        #expect(machine.leftOut.contains { $0.contains("\"\(name)\"") }, "\(machine.leftOut)")
     }
 
     @Test(

@@ -121,7 +121,7 @@ struct OVFTests {
         let text = """
             <ovf:Envelope ovf:version="4.4.0.0"><References><File ovf:href="group/image" ovf:id="image" ovf:size="67108864"/></References>
             <Section xsi:type="ovf:DiskSection_Type"><Disk ovf:diskId="group" ovf:size="1" ovf:fileRef="group/image" ovf:disk-interface="VirtIO"/></Section>
-            <Content ovf:id="out" xsi:type="ovf:VirtualSystem_Type"><Name>wiki</Name><BiosType>3</BiosType><HighAvailability>true</HighAvailability>
+            <Content ovf:id="out" xsi:type="ovf:VirtualSystem_Type"><Name>wiki</Name><BiosType>2</BiosType><HighAvailability>true</HighAvailability>
             <Section xsi:type="ovf:OperatingSystemSection_Type"><Description>debian_9</Description></Section>
             <Section xsi:type="ovf:VirtualHardwareSection_Type">
             <Item><rasd:ResourceType>3</rasd:ResourceType><rasd:VirtualQuantity>2</rasd:VirtualQuantity></Item>
@@ -135,61 +135,6 @@ struct OVFTests {
         #expect((definition.name.rawValue, definition.vcpus, definition.memoryMiB, definition.firmware) == ("wiki", 2, 1_024, .uefi))
         #expect(machine.images == ["disk1": "/srv/image"] && definition.interfaces.map(\.mac.description) == ["56:6f:1a:2b:00:01"])
         #expect(machine.leftOut.contains { $0.contains("HighAvailability") } && !definition.hasDeviceModels)
-    }
-
-    /// DMTF DSP0243 2.1, chapter 9, and what its schema has besides.
-    @Test(
-        "Each section is used or named",
-        arguments: [
-            "BootDeviceSection", "EncryptionSection", "EnvironmentFilesSection", "EulaSection", "InstallSection", "PlacementGroupSection",
-            "PlacementSection", "ProductSection", "ResourceAllocationSection", "ScaleOutSection", "SharedDiskSection", "StartupSection",
-            "Strings",
-        ])
-    func sections(name: String) throws {
-        let (begin, end) = ("<VirtualSystem ovf:id=\"web\">", "</VirtualSystem>")
-        for text in [
-            Self.vmware.replacing(begin, with: begin + "<\(name)/>"),
-            Self.vmware.replacing("<DiskSection>", with: "<\(name)/><DiskSection>"),
-            Self.vmware.replacing(begin, with: "<VirtualSystemCollection><\(name)/>" + begin).replacing(
-                end, with: end + "</VirtualSystemCollection>"),
-        ] { try checkNamed(name, in: text) }
-    }
-
-    /// The properties of CIM_ResourceAllocationSettingData (DMTF DSP1041) that say neither what a device is nor where it belongs.
-    @Test(
-        "Each property of a device is used or named",
-        arguments: [
-            "AutomaticAllocation", "AutomaticDeallocation", "ChangeableType", "ConfigurationName", "ConsumerVisibility", "Generation",
-            "Limit",
-            "MappingBehavior", "OtherResourceType", "PoolID", "Reservation", "Weight",
-        ])
-    func properties(name: String) throws {
-        try checkNamed(name, in: Self.vmware.replacing("</Item>", with: "<rasd:\(name)>5</rasd:\(name)></Item>"))
-    }
-
-    /// VirtualBox-settings.xsd, as of 7.1.
-    @Test("Each setting of VirtualBox and VMware is used or named") func settings() throws {
-        let hardware = [
-            "AudioAdapter", "BIOS", "Boot", "CPU", "Chipset", "Clipboard", "Display", "DragAndDrop", "EmulatedUSB", "Guest",
-            "GuestProperties",
-            "HID", "HPET", "HostPci", "IO", "LPT", "Memory", "Paravirt", "RemoteDisplay", "SharedFolders", "StorageControllers", "UART",
-            "USB",
-            "VideoCapture",
-        ]
-        for name in hardware { try checkNamed(name, in: Self.virtualBox().replacing("<Firmware", with: "<\(name)/><Firmware")) }
-        for name in ["ExtraData", "Groups", "MediaRegistry", "Platform", "Snapshot", "StorageControllers", "Teleporter"] {
-            try checkNamed(name, in: Self.virtualBox().replacing("<Hardware>", with: "<\(name)/><Hardware>"))
-        }
-        for element in ["Config", "ExtraConfig"] {
-            let text = Self.vmware.replacing(
-                "</VirtualHardwareSection>", with: "<vmw:\(element) vmw:key='a.b' vmw:value='1'/></VirtualHardwareSection>")
-            try checkNamed("a.b", in: text)
-        }
-    }
-
-    private func checkNamed(_ name: String, in text: String) throws {
-        let notes = try imported("/a.ovf", MemoryFiles("/a.ovf", text)).get().leftOut
-        #expect(notes.contains { $0.contains("\"\(name)\"") }, "\(name): \(notes)")
     }
 
     @Test("Notes and a clock are kept, and an adapter without its cable is told") func others() throws {

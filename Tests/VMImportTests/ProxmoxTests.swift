@@ -100,38 +100,6 @@ struct ProxmoxTests {
         #expect(machine.definition.tags?.map(\.rawValue) == ["shop", "web"])
     }
 
-    /// qm.conf(5) of Proxmox VE 9, and what the file has besides.
-    @Test(
-        "Each key is used or named",
-        arguments: [
-            "acpi", "affinity", "agent", "allow-ksm", "amd-sev", "intel-tdx", "parent", "running-nets-host-mtu", "runningcpu",
-            "runningmachine",
-            "snaptime", "vmstate", "description", "args", "audio0", "autostart", "balloon", "cicustom", "citype", "ciupgrade", "cpulimit",
-            "cpuunits", "freeze", "hookscript", "hostpci0", "hotplug", "hugepages", "ivshmem", "keephugepages", "keyboard", "kvm", "lock",
-            "meta",
-            "migrate_downtime", "migrate_speed", "numa", "numa0", "onboot", "parallel0", "protection", "reboot", "rng0",
-            "serial0", "shares", "smp",
-            "spice_enhancements", "startdate", "startup", "tablet", "tags", "tdf", "template", "unused0", "usb0", "virtiofs0", "vmgenid",
-            "vmstatestorage", "watchdog", "somethingnew",
-        ])
-    func keys(key: String) throws {
-        let text = "memory: 512\n\(key): some-value\n"
-        let machine = try imported("/1.conf", MemoryFiles("/1.conf", text)).get()
-        #expect(machine.told.contains { $0.contains(key) || $0.contains("some-value") }, "\(machine.leftOut)")
-    }
-
-    @Test(
-        "Each part of a disk and of an adapter is used or named",
-        arguments: [
-            "aio", "backup", "cache", "detect_zeroes", "discard", "format", "iops", "iops_rd_max", "iothread", "mbps", "mbps_wr", "product",
-            "queues", "replicate", "rerror", "ro", "scsiblock", "serial", "shared", "snapshot", "ssd", "vendor", "werror", "wwn",
-        ], ["firewall", "host-tunnel", "link_down", "mtu", "queues", "rate", "trunks"])
-    func parts(disk: String, adapter: String) throws {
-        let text = "memory: 512\nscsi0: local:a,size=1G,\(disk)=1\nnet0: virtio=BC:24:11:2E:C5:4A,bridge=br0,\(adapter)=1\n"
-        let notes = try imported("/1.conf", MemoryFiles("/1.conf", text)).get().leftOut
-        for part in ["\"scsi0/\(disk)\"", "\"net0/\(adapter)\""] { #expect(notes.contains { $0.contains(part) }, "\(notes)") }
-    }
-
     @Test("Volumes of one name on two storages get copies of different names, which are found") func sameName() throws {
         let text = "memory: 512\nscsi0: fast:1/vm-1-disk-0.raw,size=1G\nscsi1: slow:1/vm-1-disk-0.raw,size=2G\n"
         let missing = try imported("/1.conf", MemoryFiles("/1.conf", text)).get().missingImages

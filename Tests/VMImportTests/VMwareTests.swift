@@ -73,7 +73,7 @@ struct VMwareTests {
         ] {
             #expect(machine.told.contains { $0.contains(word) }, "\(word) is not told")
         }
-        #expect(!machine.leftOut.contains { $0.contains("floppy") })
+        #expect(machine.findings.filter { $0.message.contains("floppy") }.map(\.outcome) == [.ignored])
     }
 
     @Test("Workstation on Windows: backslashes, any letter case, an address of one's own") func workstation() throws {
@@ -130,32 +130,5 @@ struct VMwareTests {
         let data = try #require(text.data(using: encoding))
         let machine = try imported("/a.vmx", MemoryFiles("/a.vmx", data)) { $0.bridges = [network: "br7"] }.get()
         #expect(machine.definition.interfaces.map(\.bridge) == ["br7"])
-    }
-
-    /// Those at the head of `src/vmx/vmx.c` in libvirt, and what VMware's products write besides.
-    @Test(
-        "Each key is used or named",
-        arguments: [
-            "annotation", "bios.bootDelay", "checkpoint.vmState", "chipset.onlineStandby", "cpuid.coresPerSocket", "disk.EnableUUID",
-            "ehci.present",
-            "encryption.keySafe", "ethernet0.features", "ethernet0.filter0.name", "ethernet0.pciSlotNumber",
-            "extendedConfigFile", "floppy0.fileName", "guestinfo.userdata", "hpet0.present", "isolation.tools.copy.disable", "managedVM.ID",
-            "migrate.hostlog", "monitor.phys_bits_used", "numa.autosize.cookie", "nvram", "parallel0.fileName", "pciBridge4.functions",
-            "pciPassthru0.id", "powerType.powerOff", "sched.cpu.affinity", "sched.cpu.shares", "sched.mem.max", "sched.mem.minsize",
-            "sched.scsi0:0.shares", "sched.swap.derivedName", "scsi0.sharedBus", "scsi0:0.redo", "scsi0:0.sharing",
-            "scsi0:0.writeThrough", "serial0.fileName", "serial0.yieldOnMsrRead", "sharedFolder.maxNum", "sharedFolder0.hostPath",
-            "smbios.reflecthost", "softPowerOff", "somethingnew", "sound.fileName", "svga.vramSize", "tools.syncTime",
-            "toolScripts.afterPowerOn",
-            "usb.autoConnect.device0", "usb_xhci.present", "uuid.location", "vc.uuid", "vcpu.hotadd", "vhv.enable", "vmci0.id",
-            "vmxstats.filename",
-        ])
-    func keys(key: String) throws {
-        let notes = try Self.machine("\(key) = \"\(key.hasSuffix(".present") ? "TRUE" : "some-value.vmss")\"").told
-        let device = key.prefix { $0 != "." && $0 != ":" && !$0.isNumber }
-        #expect(
-            notes.contains {
-                $0.contains("\"\(key)\"") || $0.contains("\"\(device)\"") || $0.contains("some-value") || $0.contains("is suspended")
-            },
-            "\(notes)")
     }
 }

@@ -1,6 +1,6 @@
 /**
  * The settings that replace those of a source VM. An empty or missing value keeps the automatic choice.
- * @typedef {{ name?: string, memoryGiB?: string, firmware?: string, diskBus?: string, adapterModel?: string }} ImportOverrides
+ * @typedef {{ name?: string, memoryGiB?: string, firmware?: string, secureBoot?: string, tpm?: string, diskBus?: string, adapterModel?: string }} ImportOverrides
  */
 
 /**
@@ -32,12 +32,13 @@ export const emptyImportForm = {
  * @param {string} source
  */
 export function importRequest(form, source) {
-  const { name, memoryGiB, firmware, diskBus, adapterModel } = form.overrides.get(source) ?? {}
+  const { name, memoryGiB, firmware, secureBoot, tpm, diskBus, adapterModel } = form.overrides.get(source) ?? {}
   return {
     source, isWarm: form.kind === 'host' && form.isWarm, volume: form.volume || undefined,
     bridges: Object.fromEntries([...form.bridges].filter(([, bridge]) => bridge)),
     name: name || undefined, memoryMiB: memoryGiB ? Math.round(Number(memoryGiB) * 1024) : undefined,
     firmware: firmware || undefined, diskBus: diskBus || undefined, adapterModel: adapterModel || undefined,
+    ...secureBoot && { secureBoot: secureBoot === 'yes' }, ...tpm && { tpm: tpm === 'yes' },
   }
 }
 

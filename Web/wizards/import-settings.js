@@ -53,6 +53,8 @@ function VMSettings({ entry: { label, preview, error }, overrides, set }) {
         attributes: { placeholder: 'Same as source' },
       }),
       choice('firmware', 'Firmware', [['bios', 'BIOS'], ['uefi', 'UEFI']]),
+      choice('secureBoot', 'Secure Boot', [['yes', 'Enabled'], ['no', 'Disabled']]),
+      choice('tpm', 'TPM', [['yes', 'Enabled'], ['no', 'Disabled']]),
       choice('diskBus', 'Disk bus', Object.entries(busLabels)),
       choice('adapterModel', 'Adapter model', Object.entries(modelLabels))))
 }

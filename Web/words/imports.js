@@ -36,6 +36,9 @@ export const sourceLabel = source => source.startsWith('/') ? source.slice(sourc
 const fields = [
   [/: --memory \w+/g, ' in the "Memory" field.'],
   [/: --name \w+/g, ' in the "Name" field.'],
+  [/To override: --(?:no-)?secure-boot/g, 'To override it, use the "Secure Boot" field.'],
+  [/To override: --(?:no-)?tpm/g, 'To override it, use the "TPM" field.'],
+  [/To override: --firmware \w+/g, 'To override it, use the "Firmware" field.'],
   [/ with --bridge\./g, ' in the network mapping.'],
   [/: --disk /g, ' on the command line: apus vm import SOURCE --disk '],
 ]

@@ -34,16 +34,13 @@ enum HyperVExport {
                     + (descriptions.first.map { " Specify a file in it, for example: \($0)" }
                         ?? " Specify a VM configuration file or a disk image."))
         }
-        var draft = MachineDraft(path: folder, name: String(folder.split(separator: "/").last ?? ""))
+        var draft = MachineDraft(path: folder, name: String(folder.split(separator: "/").last ?? ""), source: nil)
         // The first is booted from, so one that has a system comes first.
         var starting: Set<String> = []
         for disk in disks where disk.image == .vhdx {
             if try DiskFile.firmware(startingFrom: disk.path, in: files) != nil { starting.insert(disk.path) }
         }
         let ordered = disks.filter { starting.contains($0.path) } + disks.filter { !starting.contains($0.path) }
-        if disks.count > 1, starting.count != 1 {
-            draft.leftOut.append(Remarks.guessedOrder(baseName(ordered[0].path)))
-        }
         try fill(&draft, ordered[0].path, ordered[0].image, in: files)
         draft.disks = ordered.enumerated().map { .init(name: "disk\($0 + 1)", image: .at($1.path), controller: .hyperV) }
         for path in inside where path.lowercased().hasSuffix(".json") && files.byteCount(of: path) ?? .max <= MachineImport.maximumByteCount
@@ -51,7 +48,7 @@ enum HyperVExport {
             let data = try files.read(path, at: 0, count: MachineImport.maximumByteCount)
             guard let text = MachineImport.text(of: data), let description = try HyperVDescription(text, path) else { continue }
             description.apply(to: &draft)
-            // The description has the boot order. Disks that it does not name come last.
+            // Disks that the description does not name come last.
             var unused = ordered.map(\.path)
             draft.disks = description.disks.enumerated().map { index, name in
                 let found = unused.firstIndex { fileName($0).lowercased() == name.lowercased() }.map { unused.remove(at: $0) }
@@ -60,7 +57,21 @@ enum HyperVExport {
             for extra in unused { draft.disks.append(.init(name: "disk\(draft.disks.count + 1)", image: .at(extra), controller: .hyperV)) }
             break
         }
+        try findBootDisk(&draft, in: files)
         return draft
+    }
+
+    /// Selects the only disk with a boot partition, unless the description names the boot disk.
+    private static func findBootDisk(_ draft: inout MachineDraft, in files: some SourceFiles) throws(ImportProblem) {
+        guard draft.disks.count > 1, !draft.disks.contains(where: { draft.boot.contains(.disk($0.name)) }) else { return }
+        var bootable: [String] = []
+        for disk in draft.disks {
+            guard case .at(let path) = disk.image, try DiskFile.kind(of: path, in: files) == .vhdx else { continue }
+            if try DiskFile.firmware(startingFrom: path, in: files) != nil { bootable.append(disk.name) }
+        }
+        guard bootable.count == 1 else { return }
+        draft.setBootDisks(bootable)
+        draft.report(.guessed, "The VM boots from \(bootable[0]), because Apus found a boot partition only on that disk.")
     }
 
     /// A disk that a description names. `found` is nil if its file is missing.
@@ -76,7 +87,7 @@ enum HyperVExport {
     static func draft(
         of description: HyperVDescription, _ path: String, in files: some SourceFiles
     ) throws(ImportProblem) -> MachineDraft {
-        var draft = MachineDraft(path: path, name: description.name)
+        var draft = MachineDraft(path: path, name: description.name, source: nil)
         for (index, name) in description.disks.enumerated() {
             let found = files.find(name, beside: path)
             // The disk of a checkpoint holds only what changed since.
@@ -86,6 +97,7 @@ enum HyperVExport {
             draft.disks.append(disk(index, named: name, at: found, describedIn: path, in: files))
         }
         description.apply(to: &draft)
+        try findBootDisk(&draft, in: files)
         return draft
     }
 
@@ -104,7 +116,7 @@ enum HyperVExport {
     private static func isDisk(_ path: String) -> Bool { [".vhd", ".vhdx"].contains { path.lowercased().hasSuffix($0) } }
 
     static func draft(disk: String, _ image: DiskFile, in files: some SourceFiles) throws(ImportProblem) -> MachineDraft {
-        var draft = MachineDraft(path: disk, name: baseName(disk))
+        var draft = MachineDraft(path: disk, name: baseName(disk), source: nil)
         try fill(&draft, disk, image, in: files)
         let isQCOW2 = try files.read(disk, at: 0, count: 4).starts(with: "QFI".utf8)
         let controller: SourceController = image != .other ? .hyperV : isQCOW2 ? .qcow2Image : .unknown

@@ -10,8 +10,10 @@ public struct ImportedMachine: Hashable, Sendable, Encodable {
     public var missingImages: [String: String]
     /// What the source says of the disks that have an image, by the disk's name.
     public var originals: [String: OriginalDisk]
-    /// What of the source is left out or changed, and what to do about it: a sentence or two each.
-    public var leftOut: [String]
+    /// The settings of the source that are not carried over unchanged, and the values that the import has guessed.
+    public var findings: [ImportFinding] { didSet { leftOut = findings.map(\.message) } }
+    /// The messages of ``findings``.
+    public private(set) var leftOut: [String]
     /// Messages that state the selected disk buses and adapter models, and the reasons.
     public var hardware: [String]
     /// The source network of each adapter, in order.
@@ -19,13 +21,14 @@ public struct ImportedMachine: Hashable, Sendable, Encodable {
 
     public init(
         definition: VMDefinition, images: [String: String], missingImages: [String: String] = [:], originals: [String: OriginalDisk] = [:],
-        leftOut: [String] = [], hardware: [String] = [], networks: [String] = []
+        findings: [ImportFinding] = [], hardware: [String] = [], networks: [String] = []
     ) {
         self.originals = originals
         self.definition = definition
         self.images = images
         self.missingImages = missingImages
-        self.leftOut = leftOut
+        self.findings = findings
+        leftOut = findings.map(\.message)
         self.hardware = hardware
         self.networks = networks
     }
@@ -44,6 +47,12 @@ public struct ImportChoices: Hashable, Sendable {
     public var memoryMiB: Int?
     public var vcpus: Int?
     public var firmware: Firmware?
+    /// Whether the VM has Secure Boot; nil selects it from the source.
+    public var secureBoot: Bool?
+    /// Whether the VM has a TPM; nil selects it from the source.
+    public var tpm: Bool?
+    /// The configuration level of the cluster. The import reports the settings that need a higher level, and does not carry them over.
+    public var level = ClusterCoding.version
     /// The bus of all disks; nil selects it from the source.
     public var diskBus: DiskBus?
     /// The model of all network adapters; nil selects it from the source.

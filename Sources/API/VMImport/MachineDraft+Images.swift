@@ -15,7 +15,7 @@ extension MachineDraft {
 
     /// - Throws: When two disks would begin with one file, or one with less than it had.
     func images(
-        of disks: [Disk], _ choices: ImportChoices, in files: any SourceFiles, _ notes: inout [String]
+        of disks: [Disk], _ choices: ImportChoices, in files: any SourceFiles, _ notes: inout [ImportFinding]
     ) throws(ImportProblem) -> Images {
         if let stranger = choices.images.keys.sorted().first(where: { name in !disks.contains { $0.name == name } }) {
             let names = disks.isEmpty ? "none" : disks.map(\.name).joined(separator: ", ")
@@ -59,14 +59,14 @@ extension MachineDraft {
                     """)
             }
             images.larger[disk.name] = byteCount
-            notes.append("According to the source, disk \(disk.name) has \(sizes). The disk gets the larger size.")
+            notes.add(.changed, "According to the source, disk \(disk.name) has \(sizes). The disk gets the larger size.")
         }
         return images
     }
 
     /// Copies of two disks that are called alike at their source do not fit into one folder.
     private func requireOwnFiles(
-        _ disks: [Disk], _ found: [String: String], _ choices: ImportChoices, in files: any SourceFiles, _ notes: inout [String]
+        _ disks: [Disk], _ found: [String: String], _ choices: ImportChoices, in files: any SourceFiles, _ notes: inout [ImportFinding]
     ) throws(ImportProblem) {
         var users: [String: Disk] = [:]
         for disk in disks {
@@ -85,7 +85,7 @@ extension MachineDraft {
                     names, then specify the file of each disk:\(options)
                     """)
             }
-            notes.append("Disks \(other.name) and \(disk.name) both use the source image \(image). Each gets its own copy.")
+            notes.add(.changed, "Disks \(other.name) and \(disk.name) both use the source image \(image). Each gets its own copy.")
         }
     }
 }

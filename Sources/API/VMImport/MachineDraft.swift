@@ -40,6 +40,12 @@ struct MachineDraft {
     var cpuModel = VMDefinitionFile.defaultCPUModel
     var machineType = VMDefinitionFile.defaultMachineType
     var firmware = Firmware.bios
+    /// nil if the source does not specify it.
+    var secureBoot: Bool?
+    /// nil if the source does not specify it.
+    var tpm: Bool?
+    /// Empty if the source does not specify a boot order.
+    var boot: [BootDevice] = []
     /// nil unless it is Windows.
     var guest: GuestSystem?
     /// Whether its source says that it is another system than Windows.
@@ -49,22 +55,53 @@ struct MachineDraft {
     var clock: GuestClock?
     var onCrash = CrashPolicy.restart
     var cloudInit: CloudInit?
-    /// The one to boot from first.
+    /// In the order of the source.
     var disks: [Disk] = []
     var adapters: [Adapter] = []
     var vnc = true
     var description: String?
     var tags: [MachineTag]?
-    var leftOut: [String] = []
+    private var findings: [ImportFinding] = []
+    /// The settings of the source; nil for disks without a configuration.
+    var source: (settings: SourceSetting, catalog: SettingCatalog)?
     /// Whether the source is only disks: vCPUs and an adapter come from the operator then.
     var isOnlyDisks = false
     /// Why the firmware is what it is, where that is a guess: a sentence for operators who did not choose it.
     var firmwareGuess: String?
 
-    init(path: String, name: String) {
+    init(path: String, name: String, source: (settings: SourceSetting, catalog: SettingCatalog)?) {
         self.path = path
         self.name = name
+        self.source = source
     }
+
+    /// Adds an entry to the preview. It accounts for the setting and for all settings below it.
+    mutating func report(_ outcome: ImportOutcome, _ message: String, _ setting: SourceSetting? = nil) {
+        report(outcome, message, all: [setting].compactMap(\.self))
+    }
+
+    mutating func report(_ outcome: ImportOutcome, _ message: String, all settings: [SourceSetting]) {
+        for setting in settings { setting.takeAll() }
+        findings.append(ImportFinding(outcome, message, settings: settings.map(\.key).uniqued()))
+    }
+
+    /// - Parameter setting: The TPM of the source; nil if it has none.
+    mutating func readTPM(_ setting: SourceSetting?) {
+        tpm = setting != nil
+        if setting != nil { report(.dropped, Remarks.tpm, setting) }
+    }
+
+    /// Reads a QEMU machine type. Its default is i440FX.
+    mutating func readMachineType(_ setting: SourceSetting?) {
+        let name = setting?.take()?.lowercased() ?? "pc"
+        machineType = Self.machineType(like: name)
+        if !["pc", "q35", machineType].contains(name) {
+            report(.changed, "The machine type \(quoted(name)) becomes \(machineType).", setting)
+        }
+    }
+
+    /// Call this after ``guest`` is set, because the default depends on it.
+    mutating func setClock(isLocal: Bool) { clock = isLocal == (guest == .windows) ? nil : isLocal ? .local : .utc }
 
     /// The board of a machine type of QEMU, libvirt or Proxmox, in the version that new machines get here: those of distributions
     /// (`pc-q35-rhel9.4.0`) and of a newer QEMU are not known on every node.
@@ -89,14 +126,15 @@ struct MachineDraft {
             .joined(separator: "\n").trimmingCharacters(in: .whitespacesAndNewlines)
         let most = DefinitionRules.maximumDescriptionLength
         description = text.isEmpty ? nil : String(String.UnicodeScalarView(text.unicodeScalars.prefix(most)))
+        if text.unicodeScalars.count > most { report(.changed, "The description is shortened to \(most) characters.") }
     }
 
     /// - Throws: When something is missing that only the operator knows, or a choice fits nothing in the source.
     func machine(
         _ choices: ImportChoices, newID: UUID, in files: any SourceFiles
     ) throws(ImportProblem) -> ImportedMachine {
-        var notes = leftOut
-        if choices.firmware == nil, let firmwareGuess { notes.append(firmwareGuess) }
+        var notes = findings
+        if choices.firmware == nil, let firmwareGuess { notes.add(.guessed, firmwareGuess) }
         guard let memory = choices.memoryMiB ?? memoryMiB.map({ Int(clamping: $0) }) else {
             throw ImportProblem(path, "does not specify the memory size of the VM. \(memoryHint)")
         }
@@ -104,7 +142,7 @@ struct MachineDraft {
         let wantedVCPUs = choices.vcpus ?? vcpus
         let allowedVCPUs = choices.vcpus ?? min(max(vcpus, DefinitionRules.vcpus.lowerBound), DefinitionRules.vcpus.upperBound)
         if allowedVCPUs != wantedVCPUs {
-            notes.append("The source has \(wantedVCPUs) vCPUs. The VM gets \(allowedVCPUs), because the valid range is 1 to 240.")
+            notes.add(.changed, "The source has \(wantedVCPUs) vCPUs. The VM gets \(allowedVCPUs), because the valid range is 1 to 240.")
         }
         let disks = allowedDisks(&notes)
         let name = try allowedName(choices, firmware, disks, &notes)
@@ -116,13 +154,10 @@ struct MachineDraft {
             interfaces: try interfaces(of: id, choices, &notes), vnc: vnc, onCrash: onCrash, guest: guest, clock: clock,
             description: description, tags: tags)
         definition.cloudInit = allowedCloudInit(definition, &notes)
-        if definition.hasSecureBoot {
-            // The only board with Secure Boot.
-            definition.machineType = Self.machineType(like: "q35")
-            notes.removeAll { $0 == Remarks.secureBoot }
-        }
+        selectSecurity(for: &definition, choices, &notes)
+        selectBootOrder(for: &definition, choices, &notes)
         if DefinitionRules.problems(in: definition, mayLackSizes: true).contains(where: { $0.field == "cpu" }) {
-            notes.append("CPU model \(quoted(cpuModel)) is not supported. The VM gets the best model that all nodes support.")
+            notes.add(.changed, "CPU model \(quoted(cpuModel)) is not supported. The VM gets the best model that all nodes support.")
             definition.cpuModel = VMDefinitionFile.defaultCPUModel
         }
         let hardware = selectHardware(for: &definition, choices)
@@ -130,21 +165,25 @@ struct MachineDraft {
             throw ImportProblem(path, "cannot be imported. " + error.problems.map(\.description).joined(separator: " "))
         }
         if firmware == .uefi {
-            notes.append(
+            notes.add(
+                .dropped,
                 """
                 The UEFI variables are not imported, so the VM boots \\EFI\\BOOT\\BOOTX64.EFI from its first disk. In a Debian \
                 guest, create that file first: grub-install --force-extra-removable
                 """)
         }
-        return ImportedMachine(
-            definition: definition, images: images.found, missingImages: images.missing, originals: images.originals, leftOut: notes,
+        if let source { notes += source.catalog.findings(for: source.settings) }
+        var machine = ImportedMachine(
+            definition: definition, images: images.found, missingImages: images.missing, originals: images.originals, findings: notes,
             hardware: hardware, networks: adapters.prefix(definition.interfaces.count).map(\.network))
+        machine.limitCloudInit(toLevel: choices.level)
+        return machine
     }
 
     // MARK: Parts
 
     private func allowedName(
-        _ choices: ImportChoices, _ firmware: Firmware, _ disks: [Disk], _ notes: inout [String]
+        _ choices: ImportChoices, _ firmware: Firmware, _ disks: [Disk], _ notes: inout [ImportFinding]
     ) throws(ImportProblem) -> VMName {
         if let name = choices.name { return name }
         // What is written behind it in the names of its extents.
@@ -155,13 +194,14 @@ struct MachineDraft {
             throw ImportProblem(path, "has the VM name \(quoted(name)), which contains no valid characters. Specify a name: --name web")
         }
         if label != name {
-            notes.append("\(quoted(name)) is renamed to \(label), because VM names allow only lowercase letters, digits and hyphens.")
+            notes.add(
+                .changed, "\(quoted(name)) is renamed to \(label), because VM names allow only lowercase letters, digits and hyphens.")
         }
         return allowed
     }
 
     /// What cloud-init would not understand is left out: a machine must not fail for a key that nobody could use before either.
-    private func allowedCloudInit(_ definition: VMDefinition, _ notes: inout [String]) -> CloudInit? {
+    private func allowedCloudInit(_ definition: VMDefinition, _ notes: inout [ImportFinding]) -> CloudInit? {
         guard let all = cloudInit else { return nil }
         func problem(_ seed: CloudInit) -> String? {
             var definition = definition
@@ -170,14 +210,14 @@ struct MachineDraft {
         }
         var allowed = CloudInit(user: all.user)
         if let why = problem(allowed) {
-            notes.append("The cloud-init user is not imported: \(why)")
+            notes.add(.dropped, "The cloud-init user is not imported: \(why)")
             allowed.user = nil
         }
         func add(_ what: String, _ change: (inout CloudInit) -> Void) {
             var more = allowed
             change(&more)
             if let why = problem(more) {
-                notes.append("\(what) is not imported: \(why.hasPrefix("\"") ? "" : "it ")\(why)")
+                notes.add(.dropped, "\(what) is not imported: \(why.hasPrefix("\"") ? "" : "it ")\(why)")
             } else {
                 allowed = more
             }
@@ -190,26 +230,30 @@ struct MachineDraft {
         return allowed
     }
 
-    private func allowedDisks(_ notes: inout [String]) -> [Disk] {
+    private func allowedDisks(_ notes: inout [ImportFinding]) -> [Disk] {
+        let disks = disksInBootOrder(&notes)
         let left = disks.dropFirst(DefinitionRules.maximumDisks).map(\.name)
         if !left.isEmpty {
-            notes.append("A VM can have at most \(DefinitionRules.maximumDisks) disks. Not imported: \(left.joined(separator: ", ")).")
+            notes.add(
+                .dropped, "A VM can have at most \(DefinitionRules.maximumDisks) disks. Not imported: \(left.joined(separator: ", ")).")
         }
         return Array(disks.prefix(DefinitionRules.maximumDisks))
     }
 
     private func interfaces(
-        of id: UUID, _ choices: ImportChoices, _ notes: inout [String]
+        of id: UUID, _ choices: ImportChoices, _ notes: inout [ImportFinding]
     ) throws(ImportProblem) -> [VMInterface] {
         // With one bridge for all, a machine that is only disks gets an adapter there.
         let wanted = isOnlyDisks && choices.otherBridge != nil ? [Adapter(network: "")] : adapters
         let adapters = wanted.prefix(DefinitionRules.maximumInterfaces)
         if adapters.count < wanted.count {
-            notes.append(
+            notes.add(
+                .dropped,
                 "A VM can have at most \(adapters.count) network adapters. Adapters not imported: \(wanted.count - adapters.count).")
         }
         if isOnlyDisks, choices.vcpus == nil || choices.otherBridge == nil {
-            notes.append(
+            notes.add(
+                .guessed,
                 """
                 Disk images do not specify vCPUs or network adapters. Without --vcpus, the VM gets 1 vCPU. Without --bridge BRIDGE, \
                 it gets no network adapter.
@@ -232,7 +276,8 @@ struct MachineDraft {
             if bridge == nil {
                 bridge = Self.bridge(like: adapter.network, besides: Array(ownBridges.values))
                 ownBridges[adapter.network] = bridge
-                notes.append(
+                notes.add(
+                    .guessed,
                     """
                     Network \(quoted(adapter.network)) is mapped to the bridge \(bridge ?? "") on the nodes. To use another bridge: \
                     --bridge \(shellWord(adapter.network + "=BRIDGE"))
@@ -244,8 +289,14 @@ struct MachineDraft {
             result.append(interface)
         }
         if !renewed.isEmpty {
-            notes.append(
+            notes.add(
+                .changed,
                 "These adapters get new MAC addresses, because the source has no usable address: \(renewed.joined(separator: ", ")).")
+        }
+        if !result.isEmpty {
+            notes.add(
+                .changed,
+                "The guest can send only from its own MAC addresses. For nested VMs or VRRP: apus vm set NAME macFilter.ADAPTER=no")
         }
         return result
     }
@@ -265,4 +316,8 @@ struct MachineDraft {
         let rounded = byteCount.addingReportingOverflow((1 << 20) - 1)
         return (rounded.overflow ? .max : rounded.partialValue) & ~((1 << 20) - 1)
     }
+}
+
+extension [ImportFinding] {
+    mutating func add(_ outcome: ImportOutcome, _ message: String) { append(ImportFinding(outcome, message)) }
 }

@@ -47,9 +47,9 @@ public enum MachineImport {
             return try ProxmoxConfiguration.draft(of: text, path, in: files)
         }
         let root = try MarkupParser.root(of: text, path: path)
-        switch root.name {
-        case "domain": return try LibvirtDomain.draft(of: root, path, in: files)
-        case "Envelope": return try packaged(path, in: files, path)
+        switch root.name.lowercased() {
+        case "domain": return try LibvirtDomain.draft(of: SourceSetting(root), path, in: files)
+        case "envelope": return try packaged(path, in: files, path)
         case "configuration":
             throw ImportProblem(
                 path,
@@ -57,7 +57,7 @@ public enum MachineImport {
                 is a configuration file of an old Hyper-V version, which Apus cannot read. Import the VM's disk instead: \
                 apus vm import DISK.vhdx --memory 4GiB
                 """)
-        case "VirtualBox":
+        case "virtualbox":
             throw ImportProblem(path, "is a VirtualBox settings file. Export the VM first: VBoxManage export NAME -o machine.ova")
         default:
             throw ImportProblem(

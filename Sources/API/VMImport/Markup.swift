@@ -5,12 +5,6 @@ struct MarkupElement {
     var children: [MarkupElement] = []
     /// What stands directly in it, without the space around it.
     var text = ""
-
-    func first(_ name: String) -> MarkupElement? { children.first { $0.name == name } }
-    func all(_ name: String) -> [MarkupElement] { children.filter { $0.name == name } }
-    /// The text of a child, nil when there is none or it is empty.
-    func text(of name: String) -> String? { first(name).flatMap { $0.text.isEmpty ? nil : $0.text } }
-    subscript(attribute: String) -> String? { attributes[attribute] }
 }
 
 /// Reads the XML that descriptions of machines are written in.

@@ -1,38 +1,30 @@
-/// What of a package has no place here.
 extension OVFEnvelope {
-    /// What is read, and what only ties the parts together.
-    private static let read: Set = [
-        "Address", "AddressOnParent", "AllocationUnits", "AnnotationSection", "BiosType", "Caption", "Config", "Connection",
-        "DeploymentOptionSection", "Description", "DiskSection", "ElementName", "ExtraConfig", "Firmware", "Hardware", "HostResource",
-        "Info",
-        "InstanceID", "InstanceId", "MACAddress", "Machine", "Name", "Network", "NetworkSection", "OperatingSystemSection", "Parent", "RTC",
-        "References", "ResourceSubType", "ResourceType", "TrustedPlatformModule", "VirtualHardwareSection", "VirtualQuantity",
-        "VirtualSystem",
-        "VirtualSystemCollection",
-    ]
-    /// What somebody may miss. All else describes the machine, or belongs to its product's own management.
-    private static let lost: Set = [
-        "BootDeviceSection", "Clipboard", "DragAndDrop", "EncryptionSection", "EnvironmentFilesSection", "EulaSection", "HostPci",
-        "InstallSection", "Limit", "PlacementGroupSection", "PlacementSection", "Reservation", "ScaleOutSection", "SharedDiskSection",
-        "SharedFolders", "Snapshot", "StartupSection", "Weight",
-    ]
+    /// The categories of the settings of DMTF, VMware, VirtualBox and oVirt that an import does not carry over.
+    static let catalog = SettingCatalog(
+        containers: ["virtualsystemcollection", "virtualsystem", "virtualhardwaresection", "machine", "hardware"],
+        patterns.merging(VMwareConfiguration.patterns) { $0 + " " + $1 })
 
-    /// - Parameter hardware: Of the machine.
-    mutating func nameOthers(_ hardware: MarkupElement) {
-        let (devices, box) = (hardware.children.filter { Self.items.contains($0.name) }, system.first("Machine"))
-        draft.describe([
-            system.first("AnnotationSection")?.text(of: "Annotation"), system.text(of: "Description"), box?.text(of: "Description"),
-        ])
-        let parts =
-            [root, system, hardware] + root.all("VirtualSystemCollection") + devices + [box, box?.first("Hardware")].compactMap(\.self)
-        let elements = parts.flatMap(\.children).filter { !Self.read.contains($0.name) && !Self.items.contains($0.name) }
-        // Nothing reserved is the same as no word of it.
-        let missed = Set(elements.filter { Self.lost.contains($0.name) && $0.text != "0" }.map(\.name))
-        let extra = hardware.all("ExtraConfig").compactMap { $0["key"] }
-        let plain = ([hardware] + devices).flatMap { $0.all("Config") }.compactMap { $0["key"] }.filter { key in
-            key != "firmware" && !key.lowercased().contains("secureboot")
-        }
-        let names = elements.map(\.name)
-        draft.leftOut += Remarks.unread(names + extra + plain, usual: Set(names + plain).subtracting(missed).subtracting(extra))
-    }
+    private static let patterns: [SettingCatalog.Category: String] = [
+        .replaced: """
+        Item/Address Item/AddressOnParent Item/CoresPerSocket Item/ResourceSubType Item/cpu_per_socket Item/num_of_sockets Item/slotInfo \
+        Item/speed Item/threads_per_cpu bootOptions flags powerOpInfo uuid @uuid BIOS Chipset CPU Display Firmware HID HPET Paravirt Platform \
+        StorageControllers UART USB Network/Adapter/@speed DefaultDisplayType IsBootMenuEnabled TimeZone VmType
+        """,
+        .unsupported: "ProductSection/Property",
+        .hostTuning: """
+        IO NumOfIoThreads MinAllocatedMem MigrationDowntime MigrationPolicyId MigrationSupport IsAutoConverge IsMigrateCompressed \
+        TunnelMigration Item/backing.writeThrough StorageGroupSection StorageSection
+        """,
+        .management: """
+        */@required */@id */Info */Caption */ElementName */InstanceID @buildId @lang @name @OSType @lastStateChange @schemaLocation \
+        @snapshotFolder @version Name References Strings NetworkSection DeploymentOptionSection OperatingSystemSection ProductSection System \
+        DiskSection/Disk/@diskId DiskSection/Disk/@format DiskSection/Disk/@populatedSize DiskSection/Disk/@uuid DiskSection/Disk/@size \
+        DiskSection/Disk/@actual_size DiskSection/Disk/@disk-alias DiskSection/Disk/@disk-description DiskSection/Disk/@vm_snapshot_id \
+        DiskSection/Disk/@volume-format DiskSection/Disk/@volume-type Item/Alias Item/AllocationUnits Item/ApplicationList Item/CreationDate \
+        Item/Description Item/Device Item/LastModified Item/Name Item/Parent Item/StorageId Item/StoragePoolId Item/Template Item/Type \
+        Item/connectable Item/last_modified_date ExtraData Groups GuestProperties MediaRegistry Memory Network/Adapter/@slot \
+        Network/Adapter/BridgedInterface Network/Adapter/DisabledModes ClusterCompatibilityVersion ClusterName CreatedByUserId CreationDate \
+        ExportDate Generation IsInitilized Origin OriginalTemplateId OriginalTemplateName TemplateId TemplateName StopTime BootTime
+        """,
+    ]
 }

@@ -6,72 +6,121 @@ import VMDefinitions
 struct OVFEnvelope {
     /// `ResourceType` of CIM_ResourceAllocationSettingData (DMTF DSP1041).
     private enum Resource {
-        static let (processor, memory, network, floppy, cd, dvd, disk) = ("3", "4", "10", "14", "15", "16", "17")
+        static let (processor, memory, network, disk) = ("3", "4", "10", "17")
         static let ideController = "5"
-        /// Controllers, and what every machine has anyway: IDE, SCSI, ports, storage, graphics, USB, and VirtualBox's number for sound.
-        static let usual: Set = ["5", "6", "7", "8", "12", "13", "20", "21", "22", "23", "24", "35"]
+        static let logicalDisk = "31"
+        /// IDE, SCSI and other storage controllers, I/O slots, serial ports, USB controllers and graphics.
+        static let replaced: Set = ["5", "6", "12", "20", "21", "23", "24"]
     }
 
-    let root: MarkupElement
-    let system: MarkupElement
-    /// What devices are called in a VirtualHardwareSection.
-    static let items: Set = ["Item", "StorageItem", "EthernetPortItem"]
+    let root: SourceSetting
+    let system: SourceSetting
+    let hardware: SourceSetting
     /// Where a file of the package lies, nil when it does not.
     private let find: (String) -> String?
     var draft: MachineDraft
+    /// The items that a boot order can refer to.
+    private(set) var bootDevices: [(item: SourceSetting, device: MachineDraft.BootDevice)] = []
+    /// The disks that oVirt marks as bootable.
+    private(set) var bootableDisks: [String] = []
+
+    /// The hardware in the section of VirtualBox.
+    var virtualBox: SourceSetting? { system["Machine/Hardware"] }
 
     static func draft(of root: MarkupElement, _ path: String, find: @escaping (String) -> String?) throws(ImportProblem) -> MachineDraft {
-        let root = standard(root)
+        let root = SourceSetting(standard(root))
         let systems = root.all("VirtualSystem") + root.all("VirtualSystemCollection").flatMap { $0.all("VirtualSystem") }
         guard let system = systems.first else {
             throw ImportProblem(path, "is an OVF that contains no VM. Export the VM again, as OVF 1.0 or newer.")
         }
         guard systems.count == 1 else {
-            let names = Remarks.list(systems.map { $0.text(of: "Name") ?? $0["id"] ?? "" })
+            let names = Remarks.list(systems.map { $0["Name"]?.value ?? $0["@id"]?.value ?? "" })
             throw ImportProblem(path, "describes \(systems.count) VMs: \(names). Export each VM separately.")
         }
-        guard let hardware = system.first("VirtualHardwareSection") else {
+        guard let hardware = system["VirtualHardwareSection"] else {
             throw ImportProblem(path, "does not describe the VM's hardware. Export the VM again.")
         }
-        let name = system.text(of: "Name") ?? system["id"] ?? baseName(path)
-        var envelope = OVFEnvelope(root: root, system: system, find: find, draft: MachineDraft(path: path, name: name))
-        try envelope.read(hardware)
-        envelope.readSettings(hardware)
-        envelope.nameOthers(hardware)
+        let name = system["Name"]?.take() ?? system["@id"]?.take() ?? baseName(path)
+        let draft = MachineDraft(path: path, name: name, source: (root, catalog))
+        var envelope = OVFEnvelope(root: root, system: system, hardware: hardware, find: find, draft: draft)
+        let tpm = try envelope.readItems()
+        envelope.readFirmware(tpm: tpm)
+        envelope.readBootOrder()
+        envelope.readSystem()
         return envelope.draft
     }
 
-    /// oVirt calls every part `Section`, or `Content`, and says by `xsi:type` what it is.
+    /// Converts vendor forms to plain elements: `Section` and `Content` of oVirt are named by `xsi:type`, and `Config` of VMware by its key.
     private static func standard(_ element: MarkupElement) -> MarkupElement {
         var element = element
-        if ["Section", "Content"].contains(element.name), let type = element["type"]?.split(separator: ":").last, type.hasSuffix("_Type") {
-            element.name = String(type.dropLast("_Type".count))
+        func remove(_ name: String) -> String? {
+            element.attributes.keys.first { $0.lowercased() == name }.flatMap { element.attributes.removeValue(forKey: $0) }
+        }
+        switch element.name.lowercased() {
+        case "section", "content":
+            guard let type = remove("type")?.split(separator: ":").last else { break }
+            element.name = String(type.lowercased().hasSuffix("_type") ? type.dropLast("_type".count) : type)
+        case "config", "extraconfig":
+            guard let key = remove("key") else { break }
+            return MarkupElement(name: key, children: element.children, text: remove("value") ?? "")
+        case "storageitem", "ethernetportitem": element.name = "Item"
+        default: break
         }
         element.children = element.children.map(standard)
         return element
     }
 
-    private mutating func read(_ hardware: MarkupElement) throws(ImportProblem) {
+    /// - Returns: The item of the TPM; nil for none.
+    private mutating func readItems() throws(ImportProblem) -> SourceSetting? {
         // Items of a configuration that is not the default one, and limits of ranges, do not say what the machine has.
-        let options = root.first("DeploymentOptionSection")?.all("Configuration") ?? []
-        let usual = (options.first { $0["default"] == "true" } ?? options.first)?["id"]
-        var others: [String] = []
-        for item in hardware.children where Self.items.contains(item.name) {
-            let configurations = item["configuration"]?.split(separator: " ").map(String.init)
-            guard item["bound"] == nil, configurations?.contains(usual ?? "") != false else { continue }
-            let quantity = item.text(of: "VirtualQuantity").flatMap { UInt64($0) }
-            switch item.text(of: "ResourceType") {
-            case Resource.processor: draft.vcpus = quantity.map { Int(clamping: $0) } ?? draft.vcpus
-            case Resource.memory: draft.memoryMiB = try memory(quantity, unit: item.text(of: "AllocationUnits"))
+        let options = root["DeploymentOptionSection"]?.all("Configuration") ?? []
+        let usual = (options.first { $0["@default"]?.flag == true } ?? options.first)?["@id"]?.value
+        var (alternatives, others): ([SourceSetting], [SourceSetting]) = ([], [])
+        var tpm: SourceSetting?
+        for item in hardware.all("Item") {
+            let type = item["ResourceType"]?.take() ?? ""
+            let label = (item["ElementName"] ?? item["Caption"] ?? item["Device"])?.value ?? "resource \(type)"
+            item.label = label
+            let configurations = item["@configuration"]?.take()?.split(separator: " ").map(String.init)
+            guard [nil, "normal"].contains(item["@bound"]?.take()?.lowercased()), configurations?.contains(usual ?? "") != false else {
+                alternatives.append(item)
+                continue
+            }
+            switch type {
+            case Resource.processor: readProcessors(item)
+            case Resource.memory:
+                draft.memoryMiB = try memory(item["VirtualQuantity"]?.take { UInt64($0) }, unit: item["AllocationUnits"]?.take())
             case Resource.network: addAdapter(item)
-            case Resource.disk: addDisk(item, in: hardware)
-            case Resource.cd, Resource.dvd, Resource.floppy, "1":
-                others.append(item.text(of: "ElementName") ?? item.text(of: "Caption") ?? "drive")
-            case let type? where !Resource.usual.contains(type): others.append(item.text(of: "ElementName") ?? "resource \(type)")
-            default: break
+            case Resource.disk, Resource.logicalDisk: addDisk(item)
+            case _ where item["ResourceSubType"]?.word?.contains("vtpm") == true || item["Type"]?.word == "tpm": tpm = item
+            case _ where Resource.replaced.contains(type) || Self.replacedOVirtTypes.contains(item["Type"]?.word):
+                item.category = .init(category: .replaced, name: label)
+            default:
+                others.append(item)
+                bootDevices.append((item, .other(label)))
             }
         }
-        if !others.isEmpty { draft.leftOut.append("These devices are not imported: \(Remarks.list(others)).") }
+        if !alternatives.isEmpty || options.count > 1 {
+            let sections = alternatives + root.all("DeploymentOptionSection")
+            draft.report(
+                .dropped, "Only the default configuration is imported, without other deployment options and ranges.", all: sections)
+        }
+        if !others.isEmpty {
+            draft.report(.dropped, "These devices are not imported: \(Remarks.list(others.compactMap(\.label))).", all: others)
+        }
+        for disk in root["DiskSection"]?.all("Disk") ?? [] where !disk.isPartlyTaken {
+            let name = quoted(disk["@diskId"]?.value ?? "")
+            draft.report(.dropped, "The disk \(name) is not attached to the VM, and is not imported.", disk)
+        }
+        return tpm
+    }
+
+    private static let replacedOVirtTypes: Set<String?> = ["balloon", "channel", "console", "controller", "graphics", "rng", "video"]
+
+    /// Older versions of oVirt write only the topology.
+    private mutating func readProcessors(_ item: SourceSetting) {
+        let topology = ["num_of_sockets", "cpu_per_socket", "threads_per_cpu"].compactMap { item[$0]?.value.flatMap { UInt16($0) } }
+        draft.vcpus = item["VirtualQuantity"]?.takeNumber() ?? topology.reduce(1) { $0 * Int($1) }
     }
 
     private func memory(_ quantity: UInt64?, unit: String?) throws(ImportProblem) -> UInt64? {
@@ -96,58 +145,68 @@ struct OVFEnvelope {
         return power < 19 ? (0..<power).reduce(1 as UInt64) { factor, _ in factor * 10 } : nil
     }
 
-    private mutating func addAdapter(_ item: MarkupElement) {
+    private mutating func addAdapter(_ item: SourceSetting) {
+        let index = draft.adapters.count
         // VirtualBox has it in a part of its own, where adapters that are switched off stand, too.
-        let box = system.first("Machine")?.first("Hardware")?.first("Network")?.all("Adapter").filter { $0["enabled"] == "true" } ?? []
-        let own = box.indices.contains(draft.adapters.count) ? box[draft.adapters.count] : nil
-        let address = item.text(of: "Address").flatMap { $0.contains(":") ? $0 : nil } ?? item.text(of: "MACAddress") ?? own?["MACAddress"]
-        let kind = item.text(of: "ResourceSubType")?.lowercased()
+        let box = virtualBox?["Network"]?.all("Adapter") ?? []
+        for adapter in box where adapter["@enabled"]?.flag != true { adapter.category = .init(category: .inactive) }
+        let own = box.filter { $0["@enabled"]?.flag == true }.dropFirst(index).first
+        own?["@enabled"]?.take()
+        let standard = item["Address"]?.take { MACAddress(anyForm: $0) == nil ? nil : $0 }
+        let address = standard ?? item["MACAddress"]?.take() ?? own?["@MACAddress"]?.take()
         let oVirtModels = ["0": "virtio", "1": "rtl8139", "2": "e1000", "3": "virtio"]
         // VirtualBox writes the exact model only in its own section.
-        let model = SourceAdapter(named: own?["type"] ?? oVirtModels[kind ?? ""] ?? kind)
-        if item.text(of: "AutomaticAllocation")?.lowercased() == "false" || own?["cable"] == "false" {
-            draft.leftOut.append(Remarks.unplugged(adapter: draft.adapters.count))
-        }
-        draft.adapters.append(.init(mac: address, network: item.text(of: "Connection") ?? "br0", model: model))
+        let kind = own?["@type"]?.take() ?? item["ResourceSubType"]?.take()?.lowercased()
+        let links = [item["AutomaticAllocation"], item["Linked"], item["IsPlugged"], own?["@cable"]].compactMap(\.self)
+        let down = links.filter { $0.takeFlag() == false }
+        if !down.isEmpty { draft.report(.changed, Remarks.unplugged(adapter: index), all: down) }
+        let model = SourceAdapter(named: oVirtModels[kind ?? ""] ?? kind)
+        draft.adapters.append(.init(mac: address, network: item["Connection"]?.take() ?? "br0", model: model))
+        bootDevices.append((item, .adapter(index)))
     }
 
-    private static func controller(of disk: MarkupElement, in hardware: MarkupElement) -> SourceController {
-        guard let parent = disk.text(of: "Parent"),
-            let item = hardware.children.first(where: { ($0.text(of: "InstanceID") ?? $0.text(of: "InstanceId")) == parent })
+    private func controller(of disk: SourceSetting) -> SourceController {
+        guard let parent = disk["Parent"]?.value, let item = hardware.all("Item").first(where: { $0["InstanceID"]?.value == parent })
         else { return .unknown }
-        if item.text(of: "ResourceType") == Resource.ideController { return .supported(.ide) }
-        return SourceController(named: item.text(of: "ResourceSubType"))
+        if item["ResourceType"]?.value == Resource.ideController { return .supported(.ide) }
+        return SourceController(named: item["ResourceSubType"]?.take())
     }
 
-    private mutating func addDisk(_ item: MarkupElement, in hardware: MarkupElement) {
+    private mutating func addDisk(_ item: SourceSetting) {
         let name = "disk\(draft.disks.count + 1)"
         // `ovf:/disk/ID` or `ovf:/file/ID`; VirtualBox leaves the scheme out.
-        let parts = (item.text(of: "HostResource") ?? "").split(separator: "/").map(String.init)
+        let parts = (item["HostResource"]?.take() ?? "").split(separator: "/").map(String.init)
         let place = parts.joined(separator: "/")
-        let disk = root.first("DiskSection")?.all("Disk").first { $0["diskId"] == parts.last || $0["fileRef"] == place }
-        let size = disk?["capacity"].flatMap { UInt64($0) }.flatMap { capacity in
-            Self.factor(disk?["capacityAllocationUnits"] ?? "byte").map { capacity.multipliedReportingOverflow(by: $0) }
-        }
+        let disk = root["DiskSection"]?.all("Disk").first { $0["@diskId"]?.value == parts.last || $0["@fileRef"]?.value == place }
+        disk?.take()
+        disk?.label = name
+        let factor = disk?["@capacityAllocationUnits"].map { $0.take(Self.factor) } ?? 1
+        let size = factor.flatMap { factor in disk?["@capacity"]?.take { UInt64($0)?.multipliedReportingOverflow(by: factor) } }
         let byteCount = size.flatMap { $0.overflow ? nil : $0.partialValue } ?? 0
-        let reference = parts.dropLast().last == "file" ? parts.last : disk?["fileRef"]
+        let reference = parts.dropLast().last?.lowercased() == "file" ? parts.last : disk?["@fileRef"]?.take()
         // oVirt specifies the bus in the disk section.
-        let controller = disk?["disk-interface"].map { SourceController(named: $0) } ?? Self.controller(of: item, in: hardware)
+        let controller = disk?["@disk-interface"]?.take().map { SourceController(named: $0) } ?? controller(of: item)
         draft.disks.append(
             .init(name: name, byteCount: byteCount, image: image(reference, of: name, byteCount), source: reference, controller: controller)
         )
+        if let plug = item["IsPlugged"], plug.takeFlag() == false {
+            draft.report(.changed, "Disk \(name) was not active in the source. It is attached in the imported VM.", plug)
+        }
+        if disk?["@boot"]?.takeFlag() == true { bootableDisks.append(name) }
+        bootDevices.append((item, .disk(name)))
     }
 
     private func image(_ reference: String?, of name: String, _ byteCount: UInt64) -> MachineDraft.Disk.Image {
         guard let reference else {
             return byteCount > 0 ? .blank : .missing("The OVF descriptor has no file for this disk. Specify its path: --disk \(name)=PATH")
         }
-        guard let file = root.first("References")?.all("File").first(where: { $0["id"] == reference || $0["href"] == reference }),
-            let address = file["href"]
+        guard let file = root["References"]?.all("File").first(where: { [$0["@id"]?.value, $0["@href"]?.value].contains(reference) }),
+            let address = file["@href"]?.value
         else {
             return .missing("The OVF descriptor has no file for this disk. Specify its path: --disk \(name)=PATH")
         }
         let plain = address.removingPercentEncoding ?? address
-        if file["chunkSize"] != nil {
+        if file["@chunkSize"] != nil {
             return .missing(
                 """
                 \(quoted(plain)) is split into chunks. Join them with `cat \(shellWord(plain)).* > disk.vmdk`, then specify the \
@@ -161,30 +220,19 @@ struct OVFEnvelope {
             "\(quoted(plain)) is not in the directory of the OVF descriptor. Copy it there, or specify its path: --disk \(name)=PATH")
     }
 
-    /// What VMware and VirtualBox write beside the standard's items.
-    private mutating func readSettings(_ hardware: MarkupElement) {
-        let settings = (hardware.all("Config") + hardware.all("ExtraConfig")).map { (key: $0["key"], value: $0["value"]?.lowercased()) }
-        let box = system.first("Machine")?.first("Hardware")
-        let isUEFI =
-            settings.contains { $0.key == "firmware" && $0.value == "efi" } || box?.first("Firmware")?["type"]?.hasPrefix("EFI") == true
-        // oVirt's numbers: Q35 with UEFI, and the same with Secure Boot.
-        draft.firmware = isUEFI || ["3", "4"].contains(system.text(of: "BiosType")) ? .uefi : .bios
-        if settings.contains(where: { $0.key?.lowercased().contains("secureboot") == true && $0.value == "true" }) {
-            draft.leftOut.append(Remarks.secureBoot)
+    private mutating func readSystem() {
+        let texts = [system["AnnotationSection/Annotation"], system["Description"], system["Machine/Description"]]
+        draft.describe(texts.map { $0?.take() })
+        let guest = system["OperatingSystemSection"]
+        draft.readSystem(calledAnyOf: [guest?["@osType"]?.take(), guest?["Description"]?.take()])
+        if let clock = (virtualBox?["RTC"] ?? system["Machine/Platform/RTC"])?["@localOrUTC"]?.take(oneOf: "local", "utc") {
+            draft.setClock(isLocal: clock == "local")
         }
-        let hasTPM =
-            (box?.first("TrustedPlatformModule")?["type"] ?? "None") != "None"
-            || hardware.all("Item").contains {
-                $0.text(of: "ResourceSubType")?.lowercased().contains("vtpm") == true
-            }
-        if hasTPM { draft.leftOut.append(Remarks.tpm) }
-        let guest = system.first("OperatingSystemSection")
-        draft.readSystem(calledAnyOf: [guest?["osType"], guest?.text(of: "Description")])
-        let clock = (box?.first("RTC") ?? system.first("Machine")?.first("Platform")?.first("RTC"))?["localOrUTC"]?.lowercased()
-        if let clock, (clock == "local") != (draft.guest == .windows) { draft.clock = clock == "local" ? .local : .utc }
-        if system.all("ProductSection").contains(where: { $0.first("Property") != nil }) {
-            draft.leftOut.append(
-                "The OVF properties (first-boot settings) are not passed to the VM. Configure these settings in the guest.")
+        let properties = system.all("ProductSection").flatMap { $0.all("Property") }
+        if !properties.isEmpty {
+            draft.report(
+                .dropped, "The OVF properties (first-boot settings) are not passed to the VM. Configure these settings in the guest.",
+                all: properties)
         }
     }
 }

@@ -47,14 +47,15 @@ enum PackageManifest {
         let strange = open.filter { file in manifest.unknown.contains { ChecksumManifest.isSame($0.name, file) } }
         let unnamed = open.filter { !strange.contains($0) }
         if !strange.isEmpty {
-            draft.leftOut.append(
+            draft.report(
+                .dropped,
                 """
                 \(name) uses an unsupported checksum algorithm (\(Remarks.list(manifest.unknown.map(\.algorithm)))), so the \
                 integrity of \(Remarks.list(strange)) is not verified.
                 """)
         }
         if !unnamed.isEmpty {
-            draft.leftOut.append("\(name) has no checksum for \(Remarks.list(unnamed)), so this data is not verified.")
+            draft.report(.dropped, "\(name) has no checksum for \(Remarks.list(unnamed)), so this data is not verified.")
         }
         let folder = folderName(description)
         let absent = manifest.files.map(\.name).filter { file in
@@ -66,10 +67,10 @@ enum PackageManifest {
             return !isThere
         }
         if !absent.isEmpty {
-            draft.leftOut.append("\(name) also lists files that are missing: \(Remarks.list(absent)). They contain no disk of the VM.")
+            draft.report(.dropped, "\(name) also lists files that are missing: \(Remarks.list(absent)). They contain no disk of the VM.")
         }
         if let certificate = find(".cert", besides: description, in: files) {
-            draft.leftOut.append("The package is signed (\(fileName(certificate))). The signature is not verified.")
+            draft.report(.dropped, "The package is signed (\(fileName(certificate))). The signature is not verified.")
         }
     }
 

@@ -19,6 +19,7 @@ extension ProxmoxConfiguration {
             let keys = options.values.map(\.key).filter {
                 $0.wholeMatch(of: /ciuser|cipassword|sshkeys|nameserver|searchdomain|ipconfig[0-9]{1,2}/) != nil
             }
+            for key in keys { options.root[key]?.takeAll() }
             if !keys.isEmpty {
                 leftOut.append("The VM has no cloud-init drive, so these settings are not imported: \(Remarks.list(keys)).")
             }
@@ -49,15 +50,15 @@ extension ProxmoxConfiguration {
     /// The guest's instance ID, with which cloud-init does not configure it again; nil if it is unknown.
     private static func instanceID(_ options: Options, _ dump: ProxmoxCloudInitDump?, _ path: String, _ leftOut: inout [String]) -> String?
     {
-        if options["ostype"]?.lowercased().hasPrefix("w") == true {
+        if options.root["ostype"]?.value?.lowercased().hasPrefix("w") == true {
             leftOut.append(
                 "Apus provides the cloud-init data in the NoCloud format, which Cloudbase-Init reads only if its NoCloud service is "
                     + "enabled. It then configures the guest again, which includes the password of its account.")
             return nil
         }
         // The ID is a hash of the data, and `qm cloudinit dump` ignores custom files.
-        let isCustom = properties(options["cicustom"] ?? "").keys.contains { ["user", "network", "meta"].contains($0) }
-        if let id = dump?.instanceID, !isCustom, options["citype"] != "opennebula" { return id }
+        let isCustom = properties(options.root["cicustom"]?.value ?? "").keys.contains { ["user", "network", "meta"].contains($0) }
+        if let id = dump?.instanceID, !isCustom, options.root["citype"]?.value != "opennebula" { return id }
         let remedy =
             isCustom || dump != nil
             ? "set cloudInit.instanceID before the first start, to the output of `cloud-init query instance_id` in the guest"
@@ -69,13 +70,13 @@ extension ProxmoxConfiguration {
     /// A network configuration in version 2. `ipconfig0` belongs to `net0`, which the guest calls `eth0`.
     private static func network(_ options: Options, _ dump: ProxmoxCloudInitDump?, _ path: String, _ leftOut: inout [String]) -> String? {
         let adapters = options.values.map(\.key).filter { $0.wholeMatch(of: /net[0-9]{1,2}/) != nil }
-        let servers = list(options["nameserver"] ?? dump?.nameservers.joined(separator: " "), of: /[0-9A-Fa-f.:]+/)
-        let domains = list(options["searchdomain"] ?? dump?.searchDomains.joined(separator: " "), of: /[0-9A-Za-z_][0-9A-Za-z_.-]*/)
+        let servers = list(options.root["nameserver"]?.value ?? dump?.nameservers.joined(separator: " "), of: /[0-9A-Fa-f.:]+/)
+        let domains = list(options.root["searchdomain"]?.value ?? dump?.searchDomains.joined(separator: " "), of: /[0-9A-Za-z_][0-9A-Za-z_.-]*/)
         var lines = ["version: 2", "ethernets:"]
         var hasStaticAddress = false
         for (index, adapter) in adapters.enumerated() {
             let number = adapter.dropFirst("net".count)
-            guard let text = options["ipconfig\(number)"] else { continue }
+            guard let text = options.root["ipconfig\(number)"]?.value else { continue }
             let fields = properties(text, first: "ip")
             // Some renderers of cloud-init take the name of the entry for that of the interface.
             lines += ["  eth\(number):", "    match:", "      macaddress: net\(index)", "    set-name: eth\(number)"]
@@ -97,7 +98,7 @@ extension ProxmoxConfiguration {
             if !servers.isEmpty { lines += ["      addresses:"] + servers.map { "      - \(scalar($0))" } }
             if !domains.isEmpty { lines += ["      search:"] + domains.map { "      - \($0)" } }
         }
-        let unknown = [("nameserver", "DNS servers"), ("searchdomain", "search domains")].filter { options[$0.0] == nil }.map(\.1)
+        let unknown = [("nameserver", "DNS servers"), ("searchdomain", "search domains")].filter { options.root[$0.0]?.value == nil }.map(\.1)
         if hasStaticAddress, dump == nil, !unknown.isEmpty {
             leftOut.append(
                 "The guest has a static address and uses the \(unknown.joined(separator: " and ")) of the Proxmox VE host, which are not "
@@ -126,6 +127,6 @@ extension ImportedMachine {
     public mutating func limitCloudInit(toLevel level: Int?) {
         guard definition.cloudInit?.instanceID != nil, level ?? 0 < ClusterState.outcomeLevel else { return }
         definition.cloudInit?.instanceID = nil
-        leftOut.append("\(Self.newInstanceWarning) Keeping the instance ID requires configuration level \(ClusterState.outcomeLevel).")
+        findings.add(.changed, "\(Self.newInstanceWarning) Keeping the instance ID requires configuration level \(ClusterState.outcomeLevel).")
     }
 }

@@ -6,49 +6,80 @@ import VMDefinitions
 enum ProxmoxConfiguration {
     /// `KEY: VALUE` lines; the first one of a key counts.
     struct Options {
-        var values: [(key: String, value: String)] = []
-        subscript(key: String) -> String? { values.first { $0.key == key }?.value }
+        let root = SourceSetting("")
+        /// All lines, with keys in lowercase. Reading them takes no setting.
+        var values: [(key: String, value: String)] { root.children.map { ($0.name, $0.value ?? "") } }
+        /// Takes a setting with all its properties.
+        subscript(key: String) -> String? { root[key]?.takeAll() }
+
+        /// The settings with a number, such as `net0` for `net`.
+        func numbered(_ kinds: String...) -> [SourceSetting] {
+            root.children.filter { setting in
+                let kind = ProxmoxConfiguration.kind(setting.name)
+                let number = setting.name.dropFirst(kind.count)
+                return kinds.contains(kind) && number.count <= 2 && Int(number) != nil && root[setting.name] === setting
+            }
+        }
+
+        /// Splits a setting into its properties, which the caller then takes one by one.
+        func expand(_ key: String, first: String = "file") -> SourceSetting? {
+            guard let setting = root[key] else { return nil }
+            for (index, part) in (setting.take() ?? "").split(separator: ",").enumerated() {
+                let pair = part.split(separator: "=", maxSplits: 1).map { $0.trimmingCharacters(in: .whitespaces) }
+                let isBare = index == 0 && pair.count == 1
+                setting.add(SourceSetting(isBare ? first : pair.first?.lowercased() ?? "", isBare ? pair.first : pair.dropFirst().first))
+            }
+            return setting
+        }
     }
 
     static func draft(of text: String, _ path: String, in files: some SourceFiles) throws(ImportProblem) -> MachineDraft {
         let (options, sections, notes) = try options(text, path)
-        var draft = MachineDraft(path: path, name: options["name"].flatMap { $0.isEmpty ? nil : $0 } ?? "vm-" + baseName(path))
-        if let architecture = options["arch"], architecture != "x86_64" {
+        let root = options.root
+        var draft = MachineDraft(path: path, name: options["name"] ?? "vm-" + baseName(path), source: (root, catalog))
+        if let architecture = options["arch"], architecture.lowercased() != "x86_64" {
             throw ImportProblem(path, "describes a VM for the architecture \(quoted(architecture)). Apus supports only x86_64.")
         }
-        draft.id = properties(options["smbios1"] ?? "")["uuid"].flatMap { UUID(uuidString: $0) }
+        draft.id = options.expand("smbios1")?["uuid"]?.take { UUID(uuidString: $0) }
         // 512 MiB, one core and BIOS are what Proxmox takes where nothing is said.
-        draft.memoryMiB = options["memory"].map { properties($0, first: "current")["current"].flatMap { UInt64($0) } } ?? 512
-        let (sockets, cores) = (Int(options["sockets"] ?? "1") ?? 1, Int(options["cores"] ?? "1") ?? 1)
-        draft.vcpus = options["vcpus"].flatMap { Int($0) } ?? sockets.multipliedReportingOverflow(by: cores).partialValue
-        draft.machineType = MachineDraft.machineType(like: options["machine"]?.lowercased() ?? "pc")
-        draft.firmware = options["bios"]?.lowercased() == "ovmf" ? .uefi : .bios
-        draft.vnc = !["none", "serial0", "serial1", "serial2", "serial3"].contains(properties(options["vga"] ?? "", first: "type")["type"])
-        processor(options["cpu"], &draft)
+        draft.memoryMiB = options.expand("memory", first: "current").map { $0["current"]?.take { UInt64($0) } } ?? 512
+        readProcessors(options, &draft)
+        draft.readMachineType(options.expand("machine", first: "type")?["type"])
+        if root["bios"]?.take(oneOf: "ovmf", "seabios") == "ovmf" {
+            draft.firmware = .uefi
+            draft.secureBoot = options.expand("efidisk0")?["pre-enrolled-keys"]?.takeFlag() ?? false
+        }
+        draft.readTPM(root["tpmstate0"])
+        let display = options.expand("vga", first: "type")?["type"]?.take(oneOf: "std", "none", "serial0", "serial1", "serial2", "serial3")
+        draft.vnc = display == nil || display == "std"
         addDisks(options, &draft, in: files)
-        addAdapters(options, &draft)
-        draft.cloudInit = try cloudInit(options, path, in: files, &draft.leftOut)
+        let adapters = addAdapters(options, &draft)
+        readBootOrder(options, adapters: adapters, &draft)
+        try readCloudInit(options, adapters: adapters, &draft, in: files)
         draft.describe(notes + [options["description"]])
+        readSystem(options, &draft)
+        readTags(options, &draft)
         remark(on: options, sections, &draft)
         return draft
     }
 
     private static func options(_ text: String, _ path: String) throws(ImportProblem) -> (Options, sections: [String], notes: [String]) {
-        var (options, sections): (Options, [String]) = (Options(), [])
+        let options = Options()
+        var sections: [String] = []
         let lines = text.split(whereSeparator: \.isNewline).map { $0.trimmingCharacters(in: .whitespaces) }
         for line in lines where !line.isEmpty && !line.hasPrefix("#") {
             if line.hasPrefix("["), line.hasSuffix("]") {
                 sections.append(String(line.dropFirst().dropLast()))
             } else if sections.isEmpty {
-                guard let match = line.wholeMatch(of: /([A-Za-z][A-Za-z_-]*[0-9]*) *: *(.*)/) else { throw refusal(of: lines, path) }
-                options.values.append((match.1.lowercased(), String(match.2)))
+                guard let match = line.wholeMatch(of: /([A-Za-z][A-Za-z0-9_-]*)\s*:\s*(.*)/) else { throw refusal(of: lines, path) }
+                options.root.add(SourceSetting(match.1.lowercased(), String(match.2)))
             }
         }
         // Every configuration that Proxmox writes has some of these.
         let isKnown = options.values.contains {
             ["memory", "cores", "sockets", "ostype", "scsihw", "smbios1", "boot", "vmgenid"].contains($0.key)
         }
-        guard isKnown, options["disks"] == nil, options["rootfs"] == nil else { throw refusal(of: lines, path) }
+        guard isKnown, options.root["disks"] == nil, options.root["rootfs"] == nil else { throw refusal(of: lines, path) }
         // The notes stand before everything else; the web interface encodes what is no letter.
         let notes = lines.filter { !$0.isEmpty }.prefix { $0.hasPrefix("#") }.map { line in
             let note = line.dropFirst().trimmingCharacters(in: .whitespaces)
@@ -74,7 +105,7 @@ enum ProxmoxConfiguration {
         for (index, part) in text.split(separator: ",").enumerated() {
             let pair = part.split(separator: "=", maxSplits: 1).map(String.init)
             if pair.count == 2 {
-                found[pair[0].trimmingCharacters(in: .whitespaces)] = pair[1]
+                found[pair[0].trimmingCharacters(in: .whitespaces).lowercased()] = pair[1]
             } else if index == 0 {
                 found[first] = pair.first
             }
@@ -83,46 +114,71 @@ enum ProxmoxConfiguration {
     }
 
     /// Proxmox has the levels of x86-64, too, and one of its own between them.
-    private static func processor(_ value: String?, _ draft: inout MachineDraft) {
-        guard let value, let model = properties(value, first: "cputype")["cputype"] else { return }
-        if ["host", "max"].contains(model) {
-            draft.leftOut.append(Remarks.hostProcessor(model))
-        } else {
-            draft.cpuModel = model == "x86-64-v2-AES" ? "Westmere" : ProcessorLevel(cpuModel: model)?.cpuModel ?? model
+    private static func readProcessors(_ options: Options, _ draft: inout MachineDraft) {
+        let (sockets, cores) = (
+            (options.root["sockets"] ?? options.root["smp"])?.takeNumber() ?? 1, options.root["cores"]?.takeNumber() ?? 1
+        )
+        let maximum = sockets.multipliedReportingOverflow(by: cores).partialValue
+        draft.vcpus = options.root["vcpus"]?.takeNumber().flatMap { $0 > 0 ? $0 : nil } ?? maximum
+        if draft.vcpus < maximum { draft.report(.dropped, Remarks.maximumVCPUs(maximum)) }
+        if sockets > 1 { draft.report(.changed, "The source has \(sockets) CPU sockets. The VM has all its vCPUs in one socket.") }
+        guard let setting = options.expand("cpu", first: "cputype")?["cputype"], let model = setting.take() else { return }
+        switch model.lowercased() {
+        case "host", "max": draft.report(.changed, Remarks.hostProcessor(model.lowercased()), setting)
+        case "x86-64-v2-aes":
+            draft.cpuModel = "Westmere"
+            draft.report(.changed, "The CPU model x86-64-v2-AES becomes Westmere, which has the same features.", setting)
+        case let name: draft.cpuModel = ProcessorLevel(cpuModel: name)?.cpuModel ?? model
         }
     }
 
     // MARK: Disks and adapters
 
     private static func addDisks(_ options: Options, _ draft: inout MachineDraft, in files: some SourceFiles) {
-        for (key, value) in options.values where key.wholeMatch(of: /(?:ide|sata|scsi|virtio)[0-9]{1,2}/) != nil {
-            let properties = properties(value)
-            let volume = properties["file"] ?? ""
-            guard properties["media"] != "cdrom" else {
-                if volume != "none", !isCloudInitDrive(volume) {
-                    draft.leftOut.append(Remarks.cdDrive(key, volume))
+        let lines = options.values
+        for key in options.numbered("ide", "sata", "scsi", "virtio").map(\.name) {
+            guard let disk = options.expand(key) else { continue }
+            let volume = (disk["file"] ?? disk["volume"])?.take() ?? ""
+            guard disk["media"]?.take(oneOf: "cdrom", "disk") != "cdrom" else {
+                if isCloudInitDrive(volume) {
+                    draft.report(
+                        .changed, "The cloud-init drive \(key) is not copied. Apus creates its own from the cloud-init settings.", disk)
+                } else {
+                    draft.report(.dropped, Remarks.cdDrive(key, volume.lowercased() == "none" ? nil : volume), disk)
                 }
                 continue
             }
-            guard !draft.disks.contains(where: { $0.name == key }) else { continue }
-            let isShared =
-                options.values.count { $0.key != key && copyName(Self.properties($0.value)["file"] ?? "") == copyName(volume) } > 0
+            for option in ["backup", "replicate"] where disk[option]?.flag == true { disk[option]?.take() }
+            let isShared = lines.contains { $0.key != key && copyName(properties($0.value)["file"] ?? "") == copyName(volume) }
             let image = image(volume, of: key, isShared: isShared, draft.path, in: files)
-            draft.disks.append(
-                .init(
-                    name: key, byteCount: size(properties["size"]), image: image, source: volume, controller: controller(of: key, options)))
+            let byteCount = disk["size"]?.take { size($0) > 0 ? size($0) : nil } ?? 0
+            let controller = controller(of: key, options, isQ35: draft.machineType.contains("q35"))
+            draft.disks.append(.init(name: key, byteCount: byteCount, image: image, source: volume, controller: controller))
         }
-        // `order=scsi0;net0`, or as it was written before Proxmox VE 6.3, in a key of its own.
-        let order = (properties(options["boot"] ?? "")["order"]?.split(separator: ";").map(String.init) ?? []) + [options["bootdisk"] ?? ""]
-        let rank = { (disk: MachineDraft.Disk) in order.firstIndex(of: disk.name) ?? order.count }
-        draft.disks = draft.disks.enumerated().sorted { (rank($0.element), $0.offset) < (rank($1.element), $1.offset) }.map(\.element)
     }
 
-    private static func controller(of disk: String, _ options: Options) -> SourceController {
+    /// `order=scsi0;net0`, or the letters and `bootdisk` of Proxmox VE before 6.3.
+    private static func readBootOrder(_ options: Options, adapters: [String], _ draft: inout MachineDraft) {
+        let boot = options.expand("boot", first: "legacy")
+        if let order = boot?["order"]?.take() {
+            draft.boot = order.lowercased().split { $0 == ";" || $0 == " " }.map(String.init).map { name in
+                adapters.firstIndex(of: name).map { .adapter($0) } ?? .disk(name)
+            }
+            return
+        }
+        let devices = boot?["legacy"]?.take { letters -> [MachineDraft.BootDevice]? in
+            let devices = letters.lowercased().compactMap(MachineDraft.BootDevice.init)
+            return devices.count == letters.count ? devices : nil
+        }
+        draft.boot = devices ?? []
+        draft.setBootDisks([options["bootdisk"]?.lowercased()].compactMap(\.self))
+    }
+
+    private static func controller(of disk: String, _ options: Options, isQ35: Bool) -> SourceController {
         switch kind(disk) {
         case "scsi": SourceController(named: options["scsihw"] ?? "lsi")
         // On Q35, Proxmox VE attaches IDE disks to the AHCI controller.
-        case "ide" where options["machine"]?.lowercased().contains("q35") == true: .supported(.sata)
+        case "ide" where isQ35: .supported(.sata)
         case let bus: SourceController(named: bus)
         }
     }
@@ -163,80 +219,109 @@ enum ProxmoxConfiguration {
         volume.split(whereSeparator: { $0 == ":" || $0 == "/" }).last.map(String.init)
     }
 
-    private static func addAdapters(_ options: Options, _ draft: inout MachineDraft) {
-        for (key, value) in options.values where key.wholeMatch(of: /net[0-9]{1,2}/) != nil {
+    /// - Returns: The keys of the adapters, in order.
+    private static func addAdapters(_ options: Options, _ draft: inout MachineDraft) -> [String] {
+        let keys = options.numbered("net").map(\.name)
+        for (index, key) in keys.enumerated() {
             // `virtio=MAC`, or the older `model=virtio,macaddr=MAC`.
-            let properties = properties(value, first: "model")
-            let model = properties.first { MACAddress(anyForm: $0.value) != nil && $0.key != "macaddr" }
-            if let tag = properties["tag"] { draft.leftOut.append(Remarks.vlan(tag, adapter: draft.adapters.count)) }
+            let adapter = options.expand(key, first: "model")
+            let short = adapter?.children.first { $0.name != "macaddr" && $0.value.flatMap { MACAddress(anyForm: $0) } != nil }
+            if let tag = adapter?["tag"] { draft.report(.dropped, Remarks.vlan(tag.value ?? "", adapter: index), tag) }
+            if let link = adapter?["link_down"], link.takeFlag() == true { draft.report(.changed, Remarks.unplugged(adapter: index), link) }
             draft.adapters.append(
                 .init(
-                    mac: model?.value ?? properties["macaddr"], network: properties["bridge"] ?? "vmbr0",
-                    model: SourceAdapter(named: model?.key ?? properties["model"])))
+                    mac: (short ?? adapter?["macaddr"])?.take(), network: adapter?["bridge"]?.take() ?? "vmbr0",
+                    model: SourceAdapter(named: short?.name ?? adapter?["model"]?.take())))
+        }
+        return keys
+    }
+
+    // MARK: Other settings
+
+    private static func readCloudInit(_ options: Options, adapters: [String], _ draft: inout MachineDraft, in files: some SourceFiles) throws(ImportProblem) {
+        var messages: [String] = []
+        draft.cloudInit = try cloudInit(options, draft.path, in: files, &messages)
+        for message in messages { draft.report(draft.cloudInit == nil ? .dropped : .changed, message) }
+        // Only the values that the network configuration contains are carried over.
+        guard let network = draft.cloudInit?.network else { return }
+        for key in ["nameserver", "searchdomain"] {
+            _ = options.root[key]?.take { $0.split { " ,;".contains($0) }.allSatisfy { network.contains($0) } ? $0 : nil }
+        }
+        for key in options.numbered("ipconfig").map(\.name) where adapters.contains("net" + key.dropFirst("ipconfig".count)) {
+            let addresses = options.expand(key, first: "ip")
+            for name in ["ip", "ip6", "gw", "gw6"] {
+                _ = addresses?[name]?.take { $0 == "auto" || network.contains($0) ? $0 : nil }
+            }
+        }
+    }
+
+    private static func readSystem(_ options: Options, _ draft: inout MachineDraft) {
+        let system = options.root["ostype"]?.word
+        draft.guest = system?.hasPrefix("w") == true ? .windows : nil
+        draft.isLegacyWindows = ["wxp", "w2k", "w2k3"].contains(system)
+        draft.isOtherSystem = ["l24", "l26", "solaris"].contains(system)
+        if draft.guest != nil || draft.isOtherSystem || system == "other" { options.root["ostype"]?.take() }
+        if let isLocal = options.root["localtime"]?.takeFlag() { draft.setClock(isLocal: isLocal) }
+        for key in ["acpi", "kvm", "reboot"] where options.root[key]?.flag == true { options.root[key]?.take() }
+    }
+
+    private static func readTags(_ options: Options, _ draft: inout MachineDraft) {
+        let words = (options["tags"] ?? "").lowercased().split { ";, ".contains($0) }.map(String.init).uniqued()
+        let labels = words.compactMap { AllowedNames.label($0, maximumLength: 63) }.uniqued()
+        let tags = labels.compactMap { try? MachineTag($0) }.prefix(DefinitionRules.maximumTags)
+        draft.tags = tags.isEmpty ? nil : Array(tags)
+        let changed = words.filter { word in !tags.contains { $0.rawValue == word } }
+        if !changed.isEmpty {
+            draft.report(
+                .changed, "These tags are renamed or omitted to meet the limits of Apus: \(Remarks.list(changed)).", options.root["tags"])
         }
     }
 
     private static func remark(on options: Options, _ sections: [String], _ draft: inout MachineDraft) {
-        if options["vmstate"] != nil || options["lock"]?.lowercased().hasPrefix("suspend") == true {
-            draft.leftOut.append(Remarks.suspended)
+        let root = options.root
+        if root["vmstate"] != nil || root["lock"]?.word?.hasPrefix("suspend") == true {
+            draft.report(.dropped, Remarks.suspended, root["vmstate"] ?? root["lock"])
         }
-        if options["tpmstate0"] != nil { draft.leftOut.append(Remarks.tpm) }
-        if options["efidisk0"]?.contains("pre-enrolled-keys=1") == true { draft.leftOut.append(Remarks.secureBoot) }
-        let system = options["ostype"]?.lowercased()
-        let isWindows = system?.hasPrefix("w") ?? false
-        draft.guest = isWindows && options["localtime"] != "0" ? .windows : nil
-        draft.isLegacyWindows = ["wxp", "w2k", "w2k3"].contains(system)
-        draft.isOtherSystem = ["l24", "l26", "solaris"].contains(system)
-        if !isWindows, options["localtime"] == "1" { draft.clock = .local }
-        if let order = options["startup"] {
-            draft.leftOut.append(
-                "The startup order (\(quoted(order))) is not imported. Set a priority instead: apus vm set NAME priority=high|normal|low")
+        if let order = root["startup"] {
+            draft.report(
+                .dropped,
+                """
+                The startup order (\(quoted(order.value ?? ""))) is not imported. Set a priority instead: apus vm set NAME \
+                priority=high|normal|low
+                """, order)
         }
-        let words = (options["tags"] ?? "").split { ";, ".contains($0) }.compactMap { AllowedNames.label(String($0), maximumLength: 63) }
-        let tags = words.enumerated().filter { !words.prefix($0).contains($1) }.compactMap { try? MachineTag($1) }
-        draft.tags = tags.isEmpty ? nil : Array(tags.prefix(DefinitionRules.maximumTags))
-        for (key, volume) in options.values where Self.kind(key) == "unused" {
-            draft.leftOut.append("The unused disk \(key), \(quoted(volume)), is not imported.")
+        for disk in options.numbered("unused") {
+            draft.report(.dropped, "The unused disk \(disk.name), \(quoted(disk.value ?? "")), is not imported.", disk)
         }
-        let keys = options.values.flatMap { key, value in
-            guard Self.read.contains(Self.kind(key)) else { return [key] }
-            guard ["ide", "net", "sata", "scsi", "virtio"].contains(Self.kind(key)) else { return [] }
-            let parts = properties(value).filter {
-                !Self.readParts.contains($0.key) && $0.value != "0" && MACAddress(anyForm: $0.value) == nil
+        var snapshots: [String] = []
+        for section in sections {
+            if section.uppercased() == "PENDING" {
+                draft.report(.dropped, "Pending configuration changes in Proxmox are not imported.")
+            } else if section.lowercased().hasPrefix("special:") {
+                root.add(SourceSetting(section.lowercased())).category = .init(category: .management)
+            } else {
+                snapshots.append(section)
             }
-            return parts.keys.sorted().map { key + "/" + $0 }
         }
-        draft.leftOut += Remarks.unread(keys, usual: Self.usual) { key in
-            key.firstIndex(of: "/").map { String(key[$0...]) } ?? Self.kind(key)
-        }
-        let snapshots = sections.filter { $0 != "PENDING" && !$0.hasPrefix("special:") }
         if !snapshots.isEmpty {
-            draft.leftOut.append("Snapshots are not imported: \(Remarks.list(snapshots)). Only the current state is imported.")
+            draft.report(.dropped, "Snapshots are not imported: \(Remarks.list(snapshots)). Only the current state is imported.")
         }
-        if sections.contains("PENDING") { draft.leftOut.append("Pending configuration changes in Proxmox are not imported.") }
     }
 
     /// `net` of `net0`.
     private static func kind(_ key: String) -> String { String(key.prefix { !$0.isNumber }) }
 
-    /// What becomes something here, or is spoken of by itself, without its number.
-    private static let read: Set = [
-        "arch", "bios", "boot", "bootdisk", "cipassword", "ciuser", "cores", "cpu", "description", "efidisk", "ide", "ipconfig",
-        "localtime", "machine",
-        "memory", "name", "nameserver", "net", "ostype", "sata", "scsi", "scsihw", "searchdomain", "smbios", "sockets", "sshkeys",
-        "startup", "tags",
-        "tpmstate", "unused", "vcpus", "vga", "virtio",
-    ]
-    /// The same of what a disk or an adapter has.
-    private static let readParts: Set = ["bridge", "file", "macaddr", "media", "model", "size", "tag", "volume"]
-    /// What every machine here has or does, and what only Proxmox itself needs; parts of disks and adapters with a slash.
-    private static let usual: Set = [
-        "/aio", "/backup", "/cache", "/detect_zeroes", "/discard", "/format", "/host-tunnel", "/iothread", "/queues", "/replicate",
-        "/rerror",
-        "/scsiblock", "/shared", "/ssd", "/werror",
-        "acpi", "agent", "autostart", "balloon", "cdrom", "ciupgrade", "citype", "digest", "hotplug", "kvm", "meta", "migrate_downtime",
-        "migrate_speed", "numa", "onboot", "parent", "reboot", "rng", "runningcpu", "runningmachine", "serial", "smp", "snaptime",
-        "tablet",
-        "tdf", "vmgenid", "vmstate", "vmstatestorage", "watchdog",
-    ]
+    /// The categories of the Proxmox VE settings that an import does not carry over.
+    private static let catalog = SettingCatalog([
+        .replaced: "agent balloon citype efidisk hotplug numa rng scsihw serial tablet tdf vga vmgenid watchdog */ssd */discard",
+        // The value 0 of these settings disables a default.
+        .unsupported: "acpi ciupgrade kvm reboot */backup */replicate */serial",
+        .hostTuning: """
+        allow-ksm hugepages keephugepages migrate_downtime migrate_speed shares vmstatestorage */aio */cache */detect_zeroes */iothread \
+        */scsiblock
+        """,
+        .management: """
+        bootdisk digest lock meta parent running-nets-host-mtu runningcpu runningmachine snaptime smbios/base64 */format */shared
+        """,
+    ])
 }

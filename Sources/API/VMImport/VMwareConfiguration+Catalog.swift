@@ -1,53 +1,26 @@
-/// What of a `.vmx` file has no place here.
 extension VMwareConfiguration {
-    /// Keys that become something here, or are spoken of by themselves; in lower case and without numbers.
-    private static let read: Set = [
-        "annotation", "bios.hddorder", "checkpoint.vmstate", "config.version", "displayname", "ethernet.address", "ethernet.addresstype",
-        "ethernet.connectiontype", "ethernet.dvs.portgroupid", "ethernet.generatedaddress", "ethernet.networkname", "ethernet.present",
-        "ethernet.startconnected", "ethernet.virtualdev", "ethernet.vnet", "firmware", "guestos", "memsize", "numvcpus", "rtc.difffromutc",
-        "scsi.virtualdev", "uefi.secureboot.enabled", "uuid.bios", "virtualhw.version", "vtpm.present",
-    ]
-    /// The same of what is attached to a controller.
-    private static let readParts: Set = ["devicetype", "filename", "mode", "present"]
-    /// Parts of a machine that every machine here has as well, or that only VMware itself needs.
-    private static let usual: Set = [
-        "", "bios", "checkpoint", "cleanshutdown", "config", "cpuid", "deploymentplatform", "disk", "ehci", "ethernet",
-        "evcompatibilitymode",
-        "extendedconfigfile", "floppy", "gui", "hpet", "ich", "ide", "isolation", "keyboardandmouseprofile", "log", "logging", "mainmem",
-        "mem", "memtrimrate", "migrate", "mks", "monitor", "msg", "numa", "nvme", "nvram", "pcibridge", "policy", "powertype", "priority",
-        "prefvmx", "remotedisplay", "replay", "sata", "sched", "scsi", "serial", "smbios", "smc", "snapshot", "softpoweroff", "sound",
-        "svga",
-        "tools", "toolscripts", "toolsinstallmanager", "unity", "usb", "uuid", "vc", "vcpu", "virtualhw", "viv", "vm", "vmci", "vmotion",
-        "vmxstats", "workingdir",
-    ]
-    /// What somebody may miss of them: beginnings of keys in the form of ``read``.
-    private static let lost = [
-        "ethernet.filter", "floppy.filename", "mks.enable3d", "sched.cpu.affinity", "sched.cpu.max", "sched.cpu.min", "sched.mem.max",
-        "sched.mem.min", "scsi.sharedbus", "scsi:.sharing", "usb.autoconnect",
-    ]
+    /// The categories of the VMware settings that an import does not carry over.
+    static let catalog = SettingCatalog(patterns)
 
-    func nameOthers(_ draft: inout MachineDraft) {
-        draft.describe([self["annotation"]])
-        if keys.contains(where: { $0.lowercased().contains("secureboot") && isTrue($0) }) { draft.leftOut.append(Remarks.secureBoot) }
-        if isTrue("vtpm.present") { draft.leftOut.append(Remarks.tpm) }
-        if self["checkpoint.vmState"]?.lowercased().hasSuffix(".vmss") == true {
-            draft.leftOut.append(
-                Remarks.suspended)
-        }
-        var (others, plain): ([String], [String]) = ([], [])
-        for key in keys {
-            let form = key.lowercased().filter { !$0.isNumber }
-            let device = String(key.prefix { $0 != "." })
-            let isPart = device.contains(":") && Self.readParts.contains(String(form.drop { $0 != "." }.dropFirst()))
-            // What is not there, off or without a limit is not missed.
-            let isNothing = ["", "0", "all", "false", "none", "unlimited"].contains((self[key] ?? "").lowercased())
-            guard !Self.read.contains(form), !isPart, !isNothing, !isAbsent(device) else { continue }
-            let kind = String(device.prefix { !$0.isNumber && $0 != ":" })
-            // VMware's tools write there what they find in the guest; the rest of it somebody told the guest.
-            let isReport = form.hasPrefix("guestinfo.detailed") || form.hasPrefix("guestinfo.appinfo")
-            let isMissed = Self.lost.contains { form.hasPrefix($0) } || !isReport && !Self.usual.contains(kind.lowercased())
-            if isMissed { others.append(key) } else { plain.append(kind.isEmpty ? key : kind) }
-        }
-        draft.leftOut += Remarks.unread(others + plain, usual: Set(plain))
-    }
+    /// An OVF export has the same keys as `ExtraConfig` elements, so they match at any depth.
+    static let patterns: [SettingCatalog.Category: String] = [
+        .replaced: """
+        */bios */chipset */cpuid */ehci */ethernet.pciSlotNumber */hpet */ich */ide.present */numa */nvme.pciSlotNumber */nvme.present \
+        */nvram */pciBridge */powerType */sata.pciSlotNumber */sata.present */scsi.pciSlotNumber */scsi.present */scsi.sasWWID \
+        */scsi.virtualDev */serial */smbios */smc */svga */tools */usb */usb: */usb_xhci */usb_xhci: */vm.genid */vm.genidX */vmci */vtpm
+        """,
+        .unsupported: "*/bios.bootOrder */bios.hddOrder */usb.autoConnect",
+        .hostTuning: """
+        */evcCompatibilityMode */mainMem */MemTrimRate */monitor */prefvmx */priority */sched.cpu.units */sched.swap */scsi:.redo \
+        */sata:.redo */nvme:.redo */ide:.redo */ethernet.uptCompatibility
+        """,
+        .management: """
+        */.encoding */checkpoint */cleanShutdown */config */deploymentPlatform */ethernet.address */ethernet.addressType \
+        */ethernet.allowGuestConnectionControl */ethernet.connectionType */ethernet.dvs */ethernet.generatedAddress \
+        */ethernet.generatedAddressOffset */extendedConfigFile */gui */guestinfo.appInfo */guestinfo.detailed */guestinfo.vmtools \
+        */guestOS.detailed */isolation */keyboardAndMouseProfile */log */logging */migrate */msg */policy */RemoteDisplay */replay \
+        */snapshot */softPowerOff */toolScripts */toolsInstallManager */unity */uuid.action */uuid.location */vc */virtualHW */viv \
+        */vm.createDate */vmotion */vmware.tools */vmxstats */workingDir
+        """,
+    ]
 }

@@ -6,23 +6,20 @@ import VMDefinitions
 ///
 /// VMware has no manual of all keys; what they mean is as in the table at the head of `src/vmx/vmx.c` of libvirt, and in VMware's knowledge base.
 struct VMwareConfiguration {
-    /// As they were written, in their order.
-    let keys: [String]
-    /// With keys in lower case.
-    private let values: [String: String]
+    private let root = SourceSetting("")
 
     /// - Returns: nil for another text.
     init?(_ text: String) {
-        var (keys, values): ([String], [String: String]) = ([], [:])
         for line in text.split(whereSeparator: \.isNewline) {
-            guard let match = line.wholeMatch(of: /\s*([A-Za-z0-9_.:-]+)\s*=\s*(?:"([^"]*)"|([^"#\s]*))\s*(?:#.*)?/) else { continue }
-            let key = String(match.1)
-            guard values[key.lowercased()] == nil else { continue }
-            keys.append(key)
-            values[key.lowercased()] = Self.plain(match.2 ?? match.3 ?? "")
+            if let match = line.wholeMatch(of: /\s*([A-Za-z0-9_.:-]+)\s*=\s*(?:"([^"]*)"|([^"#\s]*))\s*(?:#.*)?/) {
+                root.add(SourceSetting(String(match.1), Self.plain(match.2 ?? match.3 ?? "")))
+            } else if let end = line.firstIndex(of: "="), line.first(where: { !$0.isWhitespace }) != "#" {
+                // The preview lists a malformed line. Its name keeps the readers from using it.
+                let key = line[..<end].trimmingCharacters(in: .whitespaces)
+                root.add(SourceSetting(key + " (malformed)")).category = .init(category: .unsupported)
+            }
         }
-        guard values["config.version"] != nil || values["virtualhw.version"] != nil else { return nil }
-        (self.keys, self.values) = (keys, values)
+        guard root["config.version"] != nil || root["virtualhw.version"] != nil else { return nil }
     }
 
     /// `|22` stands for a quotation mark, `|0A` for a line end.
@@ -30,36 +27,54 @@ struct VMwareConfiguration {
         String(text.replacing(/\|([0-9A-Fa-f]{2})/) { String(Unicode.Scalar(UInt8($0.1, radix: 16) ?? 0x20)) })
     }
 
-    /// nil for an empty value, too.
-    subscript(key: String) -> String? { values[key.lowercased()].flatMap { $0.isEmpty ? nil : $0 } }
-
-    func isTrue(_ key: String) -> Bool { ["true", "yes", "on", "1"].contains(self[key]?.lowercased()) }
+    private func isPresent(_ device: String) -> Bool { root[device + ".present"]?.flag == true }
 
     /// Whether a device is not there, `ethernet0`, or its controller is not: `scsi0` of `scsi0:1`.
-    func isAbsent(_ device: String) -> Bool {
-        let controller = device.prefix { $0 != ":" }
-        return [device, String(controller)].contains { self[$0 + ".present"] != nil && !isTrue($0 + ".present") }
+    private func isAbsent(_ device: String) -> Bool {
+        [device, String(device.prefix { $0 != ":" })].contains { root[$0 + ".present"]?.flag == false }
     }
 
+    private func settings(of device: String) -> [SourceSetting] { root.children.filter { $0.name.lowercased().hasPrefix(device + ".") } }
+
     func draft(_ path: String, in files: some SourceFiles) throws(ImportProblem) -> MachineDraft {
-        guard self["encryption.data"] == nil || self["memsize"] != nil else {
+        guard root["encryption.data"]?.value == nil || root["memsize"] != nil else {
             throw ImportProblem(
                 path, "is encrypted. Remove the encryption in VMware (VM settings, Access Control), then copy the VM again.")
         }
-        var draft = MachineDraft(path: path, name: self["displayName"] ?? baseName(path))
-        draft.id = self["uuid.bios"].flatMap(Self.uuid)
-        draft.memoryMiB = self["memsize"].flatMap { UInt64($0) }
-        draft.vcpus = self["numvcpus"].flatMap { Int($0) } ?? 1
-        draft.firmware = self["firmware"]?.lowercased() == "efi" ? .uefi : .bios
-        draft.readSystem(calledAnyOf: [self["guestOS"]])
-        // Seconds between the machine's clock and UTC.
-        if let offset = self["rtc.diffFromUTC"].flatMap({ Int($0) }), (offset != 0) != (draft.guest == .windows) {
-            draft.clock = offset == 0 ? .utc : .local
+        var draft = MachineDraft(path: path, name: root["displayName"]?.take() ?? baseName(path), source: (root, Self.catalog))
+        draft.id = root["uuid.bios"]?.take(Self.uuid)
+        draft.describe([root["annotation"]?.take()])
+        draft.memoryMiB = root["memsize"]?.take { UInt64($0) }
+        draft.vcpus = root["numvcpus"]?.takeNumber() ?? 1
+        if root["firmware"]?.take(oneOf: "efi", "bios") == "efi" {
+            draft.firmware = .uefi
+            draft.secureBoot = root["uefi.secureBoot.enabled"]?.takeFlag() ?? false
         }
-        addDisks(to: &draft, in: files)
-        addAdapters(to: &draft)
-        nameOthers(&draft)
+        draft.readTPM(isPresent("vtpm") ? root["vtpm.present"] : nil)
+        draft.readSystem(calledAnyOf: [root["guestOS"]?.take()])
+        // Seconds between the machine's clock and UTC.
+        if let offset = root["rtc.diffFromUTC"]?.takeNumber() { draft.setClock(isLocal: offset != 0) }
+        if let state = root["checkpoint.vmState"], state.word?.hasSuffix(".vmss") == true {
+            draft.report(.dropped, Remarks.suspended, state)
+        }
+        let controllers = addDisks(to: &draft, in: files)
+        let adapters = addAdapters(to: &draft)
+        readBootOrder(adapters: adapters, hasOneBus: controllers.count == 1, &draft)
+        for setting in root.children {
+            let device = String(setting.name.prefix { $0 != "." })
+            if isAbsent(device) { setting.category = .init(category: .inactive, name: device) }
+        }
         return draft
+    }
+
+    /// Without `bios.hddOrder`, the firmware starts from the lowest address. The order of different buses is stored in the NVRAM.
+    private func readBootOrder(adapters: [String], hasOneBus: Bool, _ draft: inout MachineDraft) {
+        func list(_ key: String) -> [String] { (root[key]?.take() ?? "").lowercased().split { $0 == "," || $0 == " " }.map(String.init) }
+        draft.boot = list("bios.bootOrder").map { name in
+            name == "hdd" ? .anyDisk : adapters.firstIndex(of: name).map { .adapter($0) } ?? .other(name)
+        }
+        let disks = list("bios.hddOrder").map(Self.name)
+        draft.setBootDisks(disks.isEmpty && hasOneBus && draft.firmware == .bios ? draft.disks.prefix(1).map(\.name) : disks)
     }
 
     /// `56 4d 0c 5e 4c 8b 13 ce-a7 0e 2f 1d 3c 4b 5a 69`.
@@ -77,33 +92,32 @@ struct VMwareConfiguration {
 
     // MARK: Disks and adapters
 
-    private func addDisks(to draft: inout MachineDraft, in files: some SourceFiles) {
-        var devices: [(device: String, controller: String, place: [Int])] = []
-        for key in keys {
-            guard let match = key.lowercased().wholeMatch(of: /((scsi|sata|nvme|ide)([0-9]{1,2}):([0-9]{1,3}))\.filename/) else { continue }
-            devices.append((String(match.1), String(match.2), [Int(match.3) ?? 0, Int(match.4) ?? 0]))
+    /// - Returns: The buses that have disks.
+    private func addDisks(to draft: inout MachineDraft, in files: some SourceFiles) -> Set<Substring> {
+        let buses: [Substring] = ["scsi", "sata", "nvme", "ide"]
+        var devices: [(device: String, bus: Substring, rank: [Int])] = []
+        for key in root.children.map({ $0.name.lowercased() }).uniqued() where key.hasSuffix(".filename") {
+            guard let match = key.wholeMatch(of: /((scsi|sata|nvme|ide)([0-9]{1,2}):([0-9]{1,3}))\.filename/) else { continue }
+            devices.append((String(match.1), match.2, [buses.firstIndex(of: match.2) ?? 0, Int(match.3) ?? 0, Int(match.4) ?? 0]))
         }
-        let order = (self["bios.hddOrder"] ?? "").lowercased().split { $0 == "," || $0 == " " }.map(String.init)
-        let controllers = ["scsi", "sata", "nvme", "ide"]
-        func rank(_ device: (device: String, controller: String, place: [Int])) -> [Int] {
-            [order.firstIndex(of: device.device) ?? order.count, controllers.firstIndex(of: device.controller) ?? 0] + device.place
-        }
-        devices.sort { rank($0).lexicographicallyPrecedes(rank($1)) }
-        for (device, _, _) in devices {
-            let file = self[device + ".fileName"] ?? ""
-            let kind = self[device + ".deviceType"]?.lowercased() ?? ""
+        var used: Set<Substring> = []
+        for (device, bus, _) in devices.sorted(by: { $0.rank.lexicographicallyPrecedes($1.rank) }) {
+            let file = root[device + ".fileName"]?.value ?? ""
+            let kind = root[device + ".deviceType"]?.word ?? ""
             if kind.contains("cdrom") || file.lowercased().hasSuffix(".iso") {
-                if !isAbsent(device) { draft.leftOut.append(Remarks.cdDrive(device, kind == "cdrom-image" ? file : nil)) }
-            } else if isAbsent(device) || !isTrue(device + ".present") {
-                if !file.isEmpty { draft.leftOut.append("The disk \(device), \(quoted(file)), was disabled and is not imported.") }
+                guard !isAbsent(device) else { continue }
+                draft.report(.dropped, Remarks.cdDrive(device, kind == "cdrom-image" ? file : nil), all: settings(of: device))
+            } else if isAbsent(device) || !isPresent(device) {
+                guard !file.isEmpty else { continue }
+                draft.report(.dropped, "The disk \(device), \(quoted(file)), was disabled and is not imported.", all: settings(of: device))
             } else {
+                for key in [".fileName", ".present"] { root[device + key]?.take() }
+                root[device + ".deviceType"]?.take(oneOf: "disk", "scsi-harddisk", "ata-harddisk")
                 add(device, file, to: &draft, in: files)
+                used.insert(bus)
             }
         }
-        let kinds = Set(devices.filter { device in draft.disks.contains { $0.name == Self.name(device.device) } }.map(\.controller))
-        if order.isEmpty, kinds.count > 1, let first = draft.disks.first {
-            draft.leftOut.append(Remarks.guessedOrder(first.name))
-        }
+        return used
     }
 
     private static func name(_ device: String) -> String { device.replacing(":", with: "-") }
@@ -112,7 +126,7 @@ struct VMwareConfiguration {
     private func controller(of device: String) -> SourceController {
         let bus = String(device.prefix { $0.isLetter })
         let controller = String(device.prefix { $0 != ":" })
-        return SourceController(named: bus == "scsi" ? self[controller + ".virtualDev"] : bus)
+        return SourceController(named: bus == "scsi" ? root[controller + ".virtualDev"]?.take() : bus)
     }
 
     private func add(_ device: String, _ file: String, to draft: inout MachineDraft, in files: some SourceFiles) {
@@ -125,32 +139,30 @@ struct VMwareConfiguration {
         let found = files.find(place, beside: draft.path) ?? files.find(flat, beside: draft.path)
         draft.disks.append(
             .init(name: name, image: found.map { .at($0) } ?? .missing(hint), source: file, controller: controller(of: device)))
-        if self[device + ".mode"]?.lowercased().hasSuffix("nonpersistent") == true {
-            draft.leftOut.append(
-                """
-                Disk \(name) was nonpersistent (\(quoted(self[device + ".mode"] ?? ""))). In the imported VM, changes to it are \
-                permanent.
-                """)
-        }
+        guard let mode = root[device + ".mode"], mode.take(oneOf: "persistent") == nil, mode.word?.hasSuffix("nonpersistent") == true
+        else { return }
+        draft.report(
+            .changed, "Disk \(name) was nonpersistent (\(quoted(mode.word ?? ""))). In the imported VM, changes to it are permanent.", mode)
     }
 
-    private func addAdapters(to draft: inout MachineDraft) {
-        for number in 0..<10 where isTrue("ethernet\(number).present") {
-            let device = "ethernet\(number)"
-            let kind = self[device + ".connectionType"]?.lowercased()
-            let network =
-                self[device + ".networkName"] ?? (kind == "custom" ? self[device + ".vnet"] : nil) ?? self[device + ".dvs.portgroupId"]
-                ?? kind
-                ?? "bridged"
-            let own = self[device + ".address"]
-            let given = self[device + ".generatedAddress"]
-            if self[device + ".startConnected"] != nil, !isTrue(device + ".startConnected") {
-                draft.leftOut.append(Remarks.unplugged(adapter: draft.adapters.count))
+    /// - Returns: The names of the adapters in the source, in order.
+    private func addAdapters(to draft: inout MachineDraft) -> [String] {
+        let devices = (0..<10).map { "ethernet\($0)" }.filter(isPresent)
+        for (index, device) in devices.enumerated() {
+            func setting(_ name: String) -> SourceSetting? { root[device + "." + name].flatMap { $0.value == nil ? nil : $0 } }
+            setting("present")?.take()
+            let kind = setting("connectionType")?.word
+            let source = setting("networkName") ?? (kind == "custom" ? setting("vnet") : nil) ?? setting("dvs.portgroupId")
+            let network = source?.take() ?? setting("connectionType")?.take()?.lowercased() ?? "bridged"
+            if let link = setting("startConnected"), link.takeFlag() == false {
+                draft.report(.changed, Remarks.unplugged(adapter: index), link)
             }
-            let mac = self[device + ".addressType"]?.lowercased() == "static" ? own ?? given : given ?? own
+            let (own, generated) = (setting("address"), setting("generatedAddress"))
+            let mac = setting("addressType")?.word == "static" ? own ?? generated : generated ?? own
             // VMware's default is the AMD PCnet adapter.
-            let model = SourceAdapter(named: self[device + ".virtualDev"] ?? "vlance")
-            draft.adapters.append(.init(mac: mac, network: network, model: model))
+            draft.adapters.append(
+                .init(mac: mac?.take(), network: network, model: SourceAdapter(named: setting("virtualDev")?.take() ?? "vlance")))
         }
+        return devices
     }
 }

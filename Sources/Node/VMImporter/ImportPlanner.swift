@@ -17,8 +17,8 @@ struct ImportPlanner: Sendable {
 
     let access: SourceAccess
     let node: NodeName
-    /// The configuration level of the cluster; nil with a static node list.
-    var level: @Sendable () async -> Int? = { nil }
+    /// Returns the configuration level of the cluster.
+    var level: @Sendable () async -> Int = { ClusterCoding.version }
 
     func plan(_ request: ImportRequest) async throws -> Plan {
         guard let vm = try access.vm(at: request.source) else { return try await planFile(request) }
@@ -31,7 +31,10 @@ struct ImportPlanner: Sendable {
         }
         var plan = Plan(request.isWarm == true ? .warm : .cold, machine, request)
         plan.preview.sourceState = ImportSourceState(source.state)
-        if plan.kind == .warm { plan.preview.warnings += source.warnings }
+        if plan.kind == .warm {
+            plan.preview.warnings += source.warnings
+            plan.preview.findings? += source.warnings.map { ImportFinding(.changed, $0) }
+        }
         if machine.missingImages.isEmpty {
             let sizes = machine.images.compactMapValues { source.files.byteCount(of: $0) }
             plan.creation.definition = try MachineImages.fit(plan.creation.definition, to: sizes, on: node)
@@ -63,13 +66,12 @@ struct ImportPlanner: Sendable {
         (choices.name, choices.memoryMiB, choices.vcpus) = (request.name, request.memoryMiB, request.vcpus)
         (choices.diskBus, choices.adapterModel) = (request.diskBus, request.adapterModel)
         choices.firmware = request.firmware.map { $0 == .uefi ? .uefi : .bios }
+        (choices.secureBoot, choices.tpm, choices.level) = (request.secureBoot, request.tpm, await level())
         choices.otherBridge = request.defaultBridge
         let unmapped = try MachineImport.machine(at: path, in: files, choices: choices)
         // Clients send one mapping for several VMs.
         choices.bridges = (request.bridges ?? [:]).filter { unmapped.networks.contains($0.key) }
-        var machine = choices.bridges.isEmpty ? unmapped : try MachineImport.machine(at: path, in: files, choices: choices)
-        machine.limitCloudInit(toLevel: await level())
-        return machine
+        return choices.bridges.isEmpty ? unmapped : try MachineImport.machine(at: path, in: files, choices: choices)
     }
 }
 
@@ -77,6 +79,7 @@ extension ImportPlanner.Plan {
     fileprivate init(_ kind: ImportLife.Kind, _ machine: ImportedMachine, _ request: ImportRequest) {
         var preview = ImportPreview(definition: machine.definition)
         (preview.images, preview.hardware, preview.warnings) = (machine.images, machine.hardware, machine.leftOut)
+        preview.findings = machine.findings
         preview.problems = machine.missingImages.map { "Disk \($0.key): \($0.value)" }.sorted()
         for (name, adapter) in zip(machine.networks, machine.definition.interfaces) {
             let network = ImportNetwork(name: name, bridge: adapter.link)

@@ -19,7 +19,7 @@ package actor ImportService: NodeComponent {
     package init(machines: MachineService) throws {
         let store = try ImportStore(stateDirectory: machines.configuration.directories.state)
         let planner = ImportPlanner(access: SourceAccess(directory: store.directory, node: machines.node), node: machines.node) {
-            await machines.registry.state?.level
+            await machines.registry.state?.level ?? 0
         }
         let tools = ImportRunner.Tools(machines: machines, store: store, planner: planner)
         self.tools = tools

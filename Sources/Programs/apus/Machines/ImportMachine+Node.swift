@@ -52,6 +52,7 @@ extension ImportMachine {
         var request = ImportRequest(source: source)
         (request.isWarm, request.name, request.memoryMiB, request.vcpus) = (warm, name, memory, vcpus)
         (request.firmware, request.diskBus, request.adapterModel) = (firmware, diskBus, adapterModel)
+        (request.secureBoot, request.tpm) = (secureBoot, tpm)
         (request.bridges, request.defaultBridge, request.volume) = (choices.bridges, choices.otherBridge, volume)
         return request
     }
@@ -70,8 +71,13 @@ extension ImportMachine {
             let names = networks.isEmpty ? "none" : ImportPlan.visible(networks.joined(separator: ", "))
             throw CommandFailure(message: "\(file) has no network \"\(unknown)\" for --bridge. Available networks: \(names)")
         }
+        // A node with an older version ignores these options.
+        if secureBoot.map({ $0 != preview.definition.hasSecureBoot }) == true || tpm.map({ $0 != preview.definition.hasTPM }) == true {
+            throw CommandFailure(message: "The node does not support --secure-boot and --tpm. Update it, or omit these options.")
+        }
+        let findings = preview.findings ?? preview.warnings.map { ImportFinding(.changed, $0) }
         let machine = ImportedMachine(
-            definition: preview.definition, images: preview.images, leftOut: preview.warnings, hardware: preview.hardware)
+            definition: preview.definition, images: preview.images, findings: findings, hardware: preview.hardware)
         let plan = ImportPlan(machine: machine, path: request.source)
         if dryRun {
             try show(preview) { plan.text(width: Console.width) }

@@ -11,8 +11,8 @@ struct ImportMachine: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "import", abstract: "Import a VM from libvirt, VMware, Hyper-V or Proxmox. The VM is not started.",
         discussion: """
-            Shows the resulting VM and the settings that cannot be imported, asks for confirmation, and copies the disks. Shut down the \
-            source VM before you import it, or use --warm.
+            Shows the resulting VM and every setting that is changed, guessed or dropped, asks for confirmation, and copies the disks. \
+            Shut down the source VM before you import it, or use --warm.
 
             FILE can be the output of `virsh dumpxml`, an OVF or OVA file, a VMware .vmx file, a Proxmox configuration \
             (/etc/pve/qemu-server/100.conf), a Hyper-V export directory, PowerShell output that describes a Hyper-V VM, or a VHDX file. \
@@ -43,6 +43,8 @@ struct ImportMachine: RemoteCommand {
     @Option(help: ArgumentHelp("The memory size, such as 4GiB.", valueName: "size"), transform: parseMemory) var memory: Int?
     @Option(help: ArgumentHelp("The number of vCPUs.", valueName: "number")) var vcpus: Int?
     @Option(help: "The firmware that the guest was installed with.") var firmware: ImportFirmware?
+    @Flag(inversion: .prefixedNo, help: "Enable or disable Secure Boot. By default, Apus selects it from the source.") var secureBoot: Bool?
+    @Flag(inversion: .prefixedNo, help: "Add or omit a TPM. By default, Apus selects it from the source.") var tpm: Bool?
     @Option(help: ArgumentHelp("The bus of all disks. By default, Apus selects it from the source.", valueName: "bus"))
     var diskBus: DiskBus?
     @Option(help: ArgumentHelp("The model of all network adapters. By default, Apus selects it from the source.", valueName: "model"))
@@ -67,38 +69,31 @@ struct ImportMachine: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         var command = self
-        if !dryRun, diskBus == nil, adapterModel == nil, await supportsOnlyVirtio(client) {
+        // A dry run also works without a node.
+        let level = dryRun ? ClusterCoding.version : await configurationLevel(client)
+        if diskBus == nil, adapterModel == nil, level < ClusterState.hardwareLevel {
             Console.progress(
                 "The guest needs virtio drivers. Other devices require a cluster with configuration level \(ClusterState.hardwareLevel).\n")
             (command.diskBus, command.adapterModel) = (.virtio, .virtio)
         }
-        try await command.importVM(asking: client)
+        try await command.importVM(at: level, asking: client)
     }
 
-    private func supportsOnlyVirtio(_ client: NodeClient) async -> Bool {
+    private func configurationLevel(_ client: NodeClient) async -> Int {
         do {
-            return try await client.clusterStatus().configurationLevel ?? 0 < ClusterState.hardwareLevel
+            return try await client.clusterStatus().configurationLevel ?? 0
         } catch {
             // A node with a static node list refuses the request. The import itself reports other errors, after it has checked the source.
-            return error.code == .refused
+            return error.code == .refused ? 0 : ClusterCoding.version
         }
     }
 
-    private func limitCloudInit(of machine: inout ImportedMachine, asking client: NodeClient) async {
-        guard !dryRun, machine.definition.cloudInit?.instanceID != nil else { return }
-        do { machine.limitCloudInit(toLevel: try await client.clusterStatus().configurationLevel) } catch {
-            // A node with a static node list refuses the request. The import itself reports other errors.
-            if error.code == .refused { machine.limitCloudInit(toLevel: nil) }
-        }
-    }
-
-    private func importVM(asking client: NodeClient) async throws {
+    private func importVM(at level: Int, asking client: NodeClient) async throws {
         let source = try SourceVM(file, access: .interactive)
         if try await runOnNode(from: source, asking: client) { return }
-        if let source { return try await run(from: source, asking: client) }
+        if let source { return try await run(from: source, at: level, asking: client) }
         let path = URL(fileURLWithPath: file).path
-        var machine = try Self.machine(at: path, in: LocalFiles(), try choices())
-        await limitCloudInit(of: &machine, asking: client)
+        var machine = try Self.machine(at: path, in: LocalFiles(), try choices(at: level))
         if connection.node != nil {
             // Another node opens its own files, whatever lies here under the same path.
             forget(found(machine), of: &machine) {
@@ -128,7 +123,7 @@ struct ImportMachine: RemoteCommand {
         try Question(text: question, refusal: "Nothing was created.", warning: plan.text(width: Console.width)).confirm()
     }
 
-    private func run(from host: SourceVM, asking client: NodeClient) async throws {
+    private func run(from host: SourceVM, at level: Int, asking client: NodeClient) async throws {
         guard connection.node == nil else {
             throw CommandFailure(
                 message:
@@ -136,16 +131,15 @@ struct ImportMachine: RemoteCommand {
             )
         }
         let found = try await host.describe()
-        var machine = try Self.machine(at: found.path, in: found.files, try choices())
-        await limitCloudInit(of: &machine, asking: client)
+        var machine = try Self.machine(at: found.path, in: found.files, try choices(at: level))
         let remote = self.found(machine)
         for (name, path) in remote.sorted(by: { $0.key < $1.key }) where found.files.entries[path]?.change.isEmpty == true {
-            machine.leftOut.append(
+            let message =
                 """
                 Apus cannot detect whether disk \(name) (\(path)) changes on the source host during the copy. Keep the source VM off \
                 until the import is complete.
                 """
-            )
+            machine.findings.append(ImportFinding(.guessed, message))
         }
         if dryRun {
             forget(remote, of: &machine) { _, path in
@@ -221,8 +215,9 @@ struct ImportMachine: RemoteCommand {
         try await create(request, asking: client)
     }
 
-    func choices() throws -> ImportChoices {
+    func choices(at level: Int = ClusterCoding.version) throws -> ImportChoices {
         var choices = ImportChoices()
+        (choices.secureBoot, choices.tpm, choices.level) = (secureBoot, tpm, level)
         choices.name = name
         choices.memoryMiB = memory
         choices.vcpus = vcpus

@@ -15,7 +15,7 @@ struct ImportPlan {
         let firmware =
             switch definition.firmware {
             case .bios: "BIOS"
-            case .uefi: "UEFI"
+            case .uefi: "UEFI" + definition.securitySuffix
             case .kernel(let path, _, _): "kernel \(path)"
             }
         var pairs: [(String, String?)] = [
@@ -28,11 +28,17 @@ struct ImportPlan {
             pairs.append(("Disk \(disk.name)", size + image))
         }
         for interface in definition.interfaces { pairs.append(("Interface \(interface.name)", "\(interface.mac) on \(interface.link)")) }
+        let order = definition.boot ?? definition.disks.map(\.name)
+        if order.count > 1 { pairs.append(("Boot order", order.joined(separator: ", "))) }
         func section(_ title: String, _ messages: [String]) -> String {
             let list = messages.map { "\n- " + Self.visible($0) }.joined()
             return list.isEmpty ? "" : "\n\n\(title):" + Paragraphs.wrapped(list, to: width)
         }
-        return Table.list(pairs) + section("Hardware", machine.hardware) + section("Not imported or changed", machine.leftOut)
+        let titles: [(ImportOutcome, String)] = [
+            (.guessed, "Guessed"), (.changed, "Changed"), (.dropped, "Dropped"), (.ignored, "No effect on the guest"),
+        ]
+        let findings = titles.map { outcome, title in section(title, machine.findings.filter { $0.outcome == outcome }.map(\.message)) }
+        return Table.list(pairs) + section("Hardware", machine.hardware) + findings.joined()
     }
 
     /// The definition, with what else there is to know in comments: a file for `apus vm create`.
