@@ -319,7 +319,7 @@ interface ImportHost {
 
 interface ImportPreview {
   definition: VMDefinition  // A disk of size 0 gets the size of its image.
-  findings?: { message: string, outcome: 'changed' | 'guessed' | 'dropped' | 'ignored', settings: string[] }[]  // The warnings with their outcome. Every setting of the source that is not listed here is carried over.
+  findings?: ({ message: string, outcome: 'changed' | 'guessed' | 'dropped' | 'ignored', settings: string[] })[]  // The warnings with their outcome. Every setting of the source that is not listed here is carried over.
   hardware: string[]  // Selected disk buses and adapter models, with reasons.
   images: Record<string, string>  // Source path of each disk.
   networks: { bridge: string, name: string }[]
@@ -504,9 +504,10 @@ interface NodeFacts {
   acceptsPostCopy: boolean  // Whether the host kernel allows QEMU to receive post-copy migrations.
   apusVersion: string
   bridgeDelays?: Record<string, number>  // For each bridge with spanning tree enabled, the seconds until a VM that migrates to this node is reachable.
+  bridgeFaults?: Record<string, { kind: 'down' | 'detached' | 'blocked' | 'no-uplink', uplink?: string }>  // Bridges that are down or have no forwarding uplink, by name. A routed or host-only bridge has no uplink.
   bridges: string[]
   certificateWarning?: string
-  condition?: { fenceDevices: Record<string, boolean>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], missingFiles?: string[], storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string })[] }
+  condition?: { facilityFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, fenceDevices: Record<string, boolean>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], missingFiles?: string[], repositoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string, osdFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }, writeFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' } })[] }
   cpuAddressBits?: number  // Width of the host's physical addresses.
   cpuFeatures?: string[]  // CPU features that are available to guests on this node, by their QEMU names.
   cpuModels: string[]
@@ -973,7 +974,7 @@ interface VirtualMachine {
   origin?: { id: string, repository: string }  // Backup that supplies the data that has not been restored to the disks yet.
   ownershipSlot: { disk: string, index: number }
   partialSnapshot?: string  // Snapshot that is being created or deleted and cannot be used.
-  pendingRemovals?: { kind: 'disk' | 'adapter', name: string }[]  // Devices that the guest was asked to release. They stay in the definition until the guest releases them.
+  pendingRemovals?: ({ kind: 'disk' | 'adapter', name: string })[]  // Devices that the guest was asked to release. They stay in the definition until the guest releases them.
   reverting?: string  // Snapshot that the disks are being reverted to.
 }
 
