@@ -38,6 +38,11 @@ extension ClusterState {
     /// The leases under which space of a volume is being discarded.
     public func discardLeases(on disk: DiskID) -> [ExtentLease] { leases(on: disk).filter { $0.isDiscard == true } }
 
+    /// Whether a node is discarding a part of the extents.
+    func isDiscarding(_ extents: [Extent]) -> Bool {
+        extents.contains { extent in discardLeases(on: extent.disk).contains { $0.extents.contains(where: extent.overlaps) } }
+    }
+
     /// Whether all of the extent is still to be discarded.
     public func isDiscardPending(for extent: Extent) -> Bool { [extent].excluding(pendingDiscards ?? []).isEmpty }
 

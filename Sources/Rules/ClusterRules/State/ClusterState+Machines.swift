@@ -28,6 +28,7 @@ extension ClusterState {
         // One that is complete from the start was ordered by a version that did not know this rule. Its entry means what it meant then,
         // also when it is read again: the machine may have run for years.
         if machine.isIncomplete == true { try checkRoom(of: machine) }
+        guard !isDiscarding(machine.allExtents) else { throw .roomTaken(machine.name, by: machine.name) }
         try checkImages(of: machine.definition)
         try checkNetworks(of: machine.definition)
         machines[machine.name] = ClusterMachine(machine: machine, owner: owner, epoch: epoch, desired: .stopped)
