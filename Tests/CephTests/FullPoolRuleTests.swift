@@ -5,7 +5,7 @@ import Testing
 @Suite("Writes to a full pool") struct FullPoolRuleTests {
     /// Each element is the value of all bytes in one block.
     private func admits(_ new: [UInt8], over old: [UInt8], _ rule: inout FullPoolRule) -> Bool {
-        func bytes(_ blocks: [UInt8]) -> [UInt8] { Array(blocks.map { [UInt8](repeating: $0, count: 4_096) }.joined()) }
+        func bytes(_ blocks: [UInt8]) -> [UInt8] { blocks.reduce(into: []) { $0 += [UInt8](repeating: $1, count: 4_096) } }
         return bytes(new).withUnsafeBytes { data in bytes(old).withUnsafeBytes { rule.admits(data, at: 0, over: $0) } }
     }
 

@@ -16,7 +16,7 @@ struct CephSpaceTests {
 
     @Test("Guest discards, removed images and purged VMs return their space", .timeLimit(.minutes(10)))
     func returnedSpace() async throws {
-        try await withCluster(nodes: 2) { stage, shell, ceph in
+        try await withCluster { stage, shell, ceph in
             try await GuestMachine.prepare(stage)
             let machine = GuestMachine(stage, number: 1, guest: .linux)
             let definition = VMDefinition(
@@ -50,7 +50,7 @@ struct CephSpaceTests {
 
     @Test("In a full pool, VMs migrate and fail over, guests allocate nothing, and a purge frees space", .timeLimit(.minutes(10)))
     func fullPool() async throws {
-        try await withCluster(nodes: 3) { stage, shell, ceph in
+        try await withCluster { stage, shell, ceph in
             try await stage.lab.makeVolume()
             try await shell.createMachine("big", mebibytes: 256)
             for name in ["one", "two", "three"] {
@@ -83,7 +83,8 @@ struct CephSpaceTests {
             #expect(try await access("one", overwrite, shell))
             #expect(try await access("one", ["discard \(object(20) + 1 << 20) 7M"], shell))
 
-            // Each step writes beyond the end of an object: the second copy of the newest ownership records.
+            // The second copy of the newest ownership record lies beyond the end of the first object.
+            #expect(try await firstObjectByteCount(ceph) < 4 << 20)
             try await shell.run("apus vm migrate two --to n2")
             try await stage.powerOff([n1])
             let client = try stage.client(of: n2)
@@ -91,6 +92,7 @@ struct CephSpaceTests {
                 try await client.machines().count { $0.state == .running && $0.owner != n1 } == 3
             }
             try #require(haveRestarted)
+            #expect(try await firstObjectByteCount(ceph) == 4 << 20)
 
             let owner = try #require(try await client.machine(VMName("one")).owner)
             let index = try #require(stage.lab.nodes.firstIndex { $0.name == owner })
@@ -100,10 +102,10 @@ struct CephSpaceTests {
         }
     }
 
-    private func withCluster(nodes: Int, _ body: (ClusterStage, ShellLab, LabCeph) async throws -> Void) async throws {
+    private func withCluster(_ body: (ClusterStage, ShellLab, LabCeph) async throws -> Void) async throws {
         let prefix = labPrefix.own
         try await TestLab.run(prefix: prefix) {
-            let stage = try await ClusterStage.build(prefix: prefix, nodes: nodes, hasWitness: false, storage: .ceph)
+            let stage = try await ClusterStage.build(prefix: prefix, nodes: 3, hasWitness: false, storage: .ceph)
             try await stage.settle()
             try await body(stage, ShellLab(lab: stage.lab, folder: "/var/lib/apus"), try stage.lab.ceph())
             await stage.close()
@@ -120,6 +122,12 @@ struct CephSpaceTests {
         )
         try #require(!output.contains("rejected") || output.contains("No space left"), "\(output)")
         return !output.contains("rejected")
+    }
+
+    private func firstObjectByteCount(_ ceph: LabCeph) async throws -> Int {
+        struct Run: Decodable { var length: Int }
+        let runs = try JSONDecoder().decode([Run].self, from: Data(await ceph.rbd(["diff", "apus/csv1", "--format", "json"]).utf8))
+        return try #require(runs.first).length
     }
 
     /// A performance counter of the only OSD.
