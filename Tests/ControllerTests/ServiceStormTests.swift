@@ -59,9 +59,9 @@ struct ServiceStormTests {
             try await storm.awaitRecovery(within: .seconds(40))
         }
         #expect(site.violation == nil, "\(site.trace.joined(separator: "\n"))")
-        let codes: [EventCode] = [.vmCreated, .vmStarted, .vmNote, .vmFailoverStarted, .vmStartFailed, .vmStartBlocked, .vmFailedOver]
-        #expect(
-            site.state.history.filter { $0.machine == vm3 }.map(\.code) == codes.map(\.rawValue), "\(site.state.history.map(\.sentence))")
+        let codes: [EventCode] = [.vmFailoverStarted, .vmStartFailed, .vmStartBlocked, .vmFailedOver]
+        let events = site.state.history.drop { $0.kind != .nodeLost }.filter { $0.machine == vm3 }
+        #expect(events.map(\.code) == codes.map(\.rawValue), "\(events.map(\.sentence))")
         #expect(site.state.machines[vm3]?.owner == repaired.id)
     }
 

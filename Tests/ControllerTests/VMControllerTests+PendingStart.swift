@@ -80,6 +80,21 @@ extension VMControllerTests {
         }
     }
 
+    @Test("a stop request for a released VM takes effect, or is refused if the VM has left the node", arguments: [false, true])
+    func stopAfterRelease(hasLeft: Bool) async throws {
+        try await withController { rig in
+            try await failUntilRelease(rig)
+            if hasLeft {
+                try await rig.log.commit(.changeStart(machine: Rig.web, epoch: 1, change: .reassign(to: n2.id, problem: nil)))
+                await #expect { try await rig.controller.stop(force: true) } throws: { "\($0)".contains("being reassigned") }
+            } else {
+                await rig.node.loseVolume()
+                try await rig.controller.stop(force: true)
+            }
+            #expect(try await rig.inLog.desired == (hasLeft ? .running : .stopped))
+        }
+    }
+
     @Test("a node that cannot complete the writes of a crashed guest says so in its release")
     func unsettledWrites() async throws {
         try await withController { rig in

@@ -74,18 +74,22 @@ extension VMController {
 
     /// Begins a new epoch if this node has proposed a handover in the current one. The log then rejects that handover.
     ///
-    /// Call it under the lock, before anything opens the disks of the VM.
-    func revokeHandover() async throws(APIError) {
+    /// Call it under the lock, before anything opens the disks of the VM or changes its desired state.
+    ///
+    /// - Returns: Whether the epoch has changed.
+    @discardableResult
+    func revokeHandover() async throws(APIError) -> Bool {
         let entry = await logEntry
         let isReleased = entry?.pendingStart?.release != nil
-        guard let id = registry.nodeID, isReleased || stored.releasedEpoch != nil else { return }
+        guard let id = registry.nodeID, isReleased || stored.releasedEpoch != nil else { return false }
         let refusal = error(.refused, "\(name) is being reassigned to another node after a failed start. Try again in a moment.")
         guard let entry, entry.owner == id else { throw refusal }
-        if isReleased || stored.releasedEpoch == entry.epoch {
+        let renews = isReleased || stored.releasedEpoch == entry.epoch
+        if renews {
             guard let claim = entry.claim(by: id), await registry.order(claim) == .applied else { throw refusal }
-            _ = try await ownedRecord()
         }
         note { $0.releasedEpoch = nil }
+        return renews
     }
 
     /// Forgets a VM that has another owner after a handover. The ownership record is not needed, and may be what this node cannot read.

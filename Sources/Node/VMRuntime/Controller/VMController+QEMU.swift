@@ -19,7 +19,7 @@ extension VMController {
     func launch(_ machine: VirtualMachine) async throws { try await checkingRequirements { try await runQEMU(of: machine) } }
 
     private func runQEMU(of machine: VirtualMachine) async throws {
-        try await revokeHandover()
+        if try await revokeHandover() { _ = try await ownedRecord() }
         if let entry = await logEntry {
             try await cancelSiteMove(of: entry)
             if let image = entry.savedState { return try await launch(from: image) }

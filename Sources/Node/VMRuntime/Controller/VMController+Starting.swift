@@ -120,6 +120,8 @@ extension VMController {
             setPendingShutdown(nil)
             // What was sent elsewhere may be another node's by now.
             if stored.outgoing != nil { _ = try await ownedRecord() }
+            // A new owner that is already starting the VM would overrule this request.
+            if process == nil, gate.mayStart { try await revokeHandover() }
             if !force, let local, try await !shutDown(local, for: .stop) { return }
             do {
                 try update { $0.shouldRun = false }
