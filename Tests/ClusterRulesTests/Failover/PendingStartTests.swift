@@ -137,6 +137,17 @@ struct PendingStartTests {
         #expect(cluster.state.history.last?.cause == cause && cluster.state.history.last?.severity == .error)
     }
 
+    @Test("The forecast promises no failover for a VM that every node has failed to start")
+    func forecast() throws {
+        var cluster = try Cluster(nodes: 5)
+        func forecast() throws -> VMForecast? {
+            try cluster.state.forecast(failureOf: [cluster.vm.owner], facts: cluster.facts(), at: WallTime(milliseconds: 0)).machines.first
+        }
+        #expect(try forecast()?.outcome != .down)
+        for _ in 0..<4 { try cluster.fail() }
+        #expect(try forecast()?.outcome == .down && forecast()?.reason?.hasPrefix("No node can start the VM.") == true)
+    }
+
     @Test("Every node is tried in each cycle, and the events and the stored text stay bounded", arguments: UInt64(0)..<20)
     func cycles(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)

@@ -66,12 +66,14 @@ struct FailureScenario {
             }
             let doubt = concern?.severity == .unknown ? concern?.message : nil
             let confinement = hostOnlyObstacle(of: vm)
+            let startProblem = vm.pendingStart?.problem.map { "No node can start the VM. \($0)" }
             let steps: [(cause: VMForecast.Cause, step: StepForecast)] = [
                 (.policy, StepForecast(succeeds: Certainty(policy == nil), reason: policy ?? "")),
                 (.quorum, quorumStep),
                 (placement.causes[vm.name] ?? .unknown, step(placing: vm, placement, unavailable: unavailable)),
                 (.incompatible, StepForecast(succeeds: Certainty(confinement == nil), reason: confinement ?? "")),
                 (.unknown, StepForecast(succeeds: doubt == nil ? .yes : .unknown, reason: doubt ?? "")),
+                (.incompatible, StepForecast(succeeds: Certainty(startProblem == nil), reason: startProblem ?? "")),
                 (.fencing, fences[vm.owner] ?? StepForecast(succeeds: .yes)),
             ]
             var forecast = VMForecast(name: vm.name, node: owner, outcome: .restarts)
