@@ -50,7 +50,9 @@ struct FacilityCheckTests {
         for (firmware, guest) in [(Firmware.bios, GuestSystem?.none), (.uefi, nil), (.uefi, .windows), (kernel, nil)] {
             var definition = Sample.definition(firmware: firmware, disks: 0, interfaces: 1)
             definition.guest = guest
-            let line = try QEMUCommandLine(definition, layout: .paravirtual, on: Sample.settings(for: definition, folder: "/run/vm"))
+            var settings = Sample.settings(for: definition, folder: "/run/vm")
+            settings.firmwareVariables = .nbd(socket: "/run/data.sock", export: "variables")
+            let line = try QEMUCommandLine(definition, layout: .paravirtual, on: settings)
             let paths = line.arguments.flatMap { $0.matches(of: /\/(?:usr|srv|etc|var|lib)\/[^",]+/).map { String($0.output) } }
             #expect(Set(paths) == Set(definition.bootFiles))
         }

@@ -38,11 +38,7 @@ enum PoolOSDs {
 
     /// The OSDs that a CRUSH rule can select and that are up and in, from the output of `osd crush dump` and `osd tree`.
     static func active(rule name: String, crushDump: Data, tree: Data) throws(CephError) -> Set<Int> {
-        let (map, nodes): (CRUSHMap, [Tree.Node])
-        do {
-            map = try JSONDecoder().decode(CRUSHMap.self, from: crushDump)
-            nodes = try JSONDecoder().decode(Tree.self, from: tree).nodes
-        } catch { throw CephError(EBADMSG, "Cannot parse the CRUSH map: \(error). Use a supported Ceph version.") }
+        let map: CRUSHMap = try decode(crushDump)
         guard let rule = map.rules.first(where: { $0.name == name }) else {
             throw CephError(ENOENT, "The CRUSH map has no rule \(name). See: ceph osd crush rule ls")
         }
@@ -52,7 +48,18 @@ enum PoolOSDs {
         while let id = pending.popLast() {
             if reached.insert(id).inserted { pending += children[id] ?? [] }
         }
-        return reached.intersection(nodes.filter { $0.status == "up" && $0.reweight ?? 0 > 0 }.map(\.id))
+        return reached.intersection(try active(inTree: tree))
+    }
+
+    /// All OSDs that are up and in.
+    static func active(inTree output: Data) throws(CephError) -> [Int] {
+        (try decode(output) as Tree).nodes.filter { $0.status == "up" && $0.reweight ?? 0 > 0 }.map(\.id)
+    }
+
+    private static func decode<Value: Decodable>(_ output: Data) throws(CephError) -> Value {
+        do { return try JSONDecoder().decode(Value.self, from: output) } catch {
+            throw CephError(EBADMSG, "Cannot parse the CRUSH map: \(error). Use a supported Ceph version.")
+        }
     }
 }
 
@@ -84,7 +91,7 @@ public final class OSDSurvey: Sendable {
             guard !silent.isEmpty else { return [] }
             // A request to an OSD that is down in the latest map fails at once, so the next round skips it.
             try connection.awaitLatestMap()
-            return silent
+            return silent.intersection(try PoolOSDs.active(inTree: connection.command("osd tree", [:])))
         }
     }
 

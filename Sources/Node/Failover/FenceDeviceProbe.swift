@@ -53,13 +53,13 @@ struct FenceDeviceProbe: Sendable {
     private func test(_ node: ClusterNode, in state: ClusterState) async {
         // The condition already reports a missing agent, and follows its installation at once.
         guard let device = node.fenceDevice, FenceAgent(device.agent).isInstalled else { return }
-        do {
-            _ = try await FenceAgent(device.agent).power(at: device)
-            environment.fenceDevices.record(true, for: node, in: state)
-        } catch {
-            guard !Task.isCancelled else { return }
+        var succeeded = true
+        do { _ = try await FenceAgent(device.agent).power(at: device) } catch {
             environment.logger.warning("cannot query a fence device", metadata: ["node": "\(node.name)", "reason": "\(error)"])
-            environment.fenceDevices.record(false, for: node, in: state)
+            succeeded = false
         }
+        // A result for earlier settings must not replace that of a manual test.
+        guard !Task.isCancelled, await environment.registry.state?.nodes[node.id]?.fenceDevice == device else { return }
+        environment.fenceDevices.record(succeeded, for: node, in: state)
     }
 }

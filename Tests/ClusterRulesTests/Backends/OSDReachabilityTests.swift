@@ -17,6 +17,8 @@ struct OSDReachabilityTests {
         #expect(round([2, 5], at: 24)?.severity == .unknown)
         let lasting = round([2, 5], at: 32)
         #expect(lasting?.severity == .degraded && lasting?.problem == "cannot reach osd.2, which the volume data needs")
+        reachability.recordFailure()
+        #expect(reachability.fault(ofVolume: "data") == lasting)
         #expect(round([], at: 40) == nil)
         #expect(round([2], at: 50)?.severity == .unknown)
         #expect(round([], at: 60) == nil)

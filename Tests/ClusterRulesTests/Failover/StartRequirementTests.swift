@@ -84,7 +84,8 @@ struct StartRequirementTests {
         let healthy = cluster.facts
         fault.apply(to: &cluster.facts[n2])
         let vm = try forecast(cluster)
-        #expect(vm.outcome == (fault.isBlocking ? .down : .restarts) && vm.cause == fault.cause, "\(vm)")
+        // The fence needs the OSD too, if it is the primary of a placement group.
+        #expect(vm.outcome == (fault.isBlocking ? .down : fault == .missedOSD ? .unknown : .restarts) && vm.cause == fault.cause, "\(vm)")
         #expect(vm.reason?.contains("node2") == true)
         #expect(cluster.assess().report.machines.map(\.failover.state) == [.unprotected])
         #expect(newOwners(cluster) == (fault.isBlocking ? [] : [n2]))

@@ -55,7 +55,7 @@ package actor OSDProbe {
                     let start = clock.now
                     let silent = try await survey.silentOSDs()
                     results[pool]?.record(silent: silent, askedAt: start, completedAt: clock.now)
-                    // A silent OSD is asked again at once, so that the result follows soon after Ceph marks it down.
+                    // A silent OSD is asked again at once, because a failover may depend on the result.
                     if silent.isEmpty { await pause(about: Self.interval) }
                 }
             } catch {

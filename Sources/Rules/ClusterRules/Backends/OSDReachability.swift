@@ -7,8 +7,10 @@ public struct OSDReachability: Hashable, Sendable {
 
     /// When each silent OSD was first asked in vain.
     private var silentSince: [Int: Duration] = [:]
-    /// When the last round ended; nil if there was none, or it failed.
-    private var completedAt: Duration?
+    /// When the last complete round ended.
+    private var completedAt = Duration.zero
+    /// False before the first round, and after a round that failed.
+    private var isCurrent = false
 
     /// Starts without a result.
     public init() {}
@@ -16,18 +18,20 @@ public struct OSDReachability: Hashable, Sendable {
     /// Records a round in which all OSDs of the pool were asked.
     public mutating func record(silent: Set<Int>, askedAt start: Duration, completedAt end: Duration) {
         silentSince = Dictionary(uniqueKeysWithValues: silent.map { ($0, silentSince[$0] ?? start) })
-        completedAt = end
+        (completedAt, isCurrent) = (end, true)
     }
 
     /// Records a round that could not ask the OSDs, for example because no monitor responds.
-    public mutating func recordFailure() { self = OSDReachability() }
+    ///
+    /// The earlier findings stay. A failed host can take a monitor with it, and its failover needs them.
+    public mutating func recordFailure() { isCurrent = false }
 
     /// The fault of a volume in the pool; nil if all OSDs responded.
     public func fault(ofVolume label: String) -> NodeFault? {
-        guard let completedAt else {
+        guard !silentSince.isEmpty else {
+            if isCurrent { return nil }
             return NodeFault(.unknown, "has not reached the Ceph OSDs of the volume \(label) yet", remedy: "See: ceph status")
         }
-        guard !silentSince.isEmpty else { return nil }
         let lasting = silentSince.filter { completedAt - $0.value >= Self.grace }
         let names = abbreviatedList((lasting.isEmpty ? silentSince : lasting).keys.sorted().map { "osd.\($0)" })
         return NodeFault(

@@ -81,6 +81,8 @@ struct FailureScenario {
                 let fails = worst.step.succeeds == .no
                 (forecast.outcome, forecast.cause) = (fails ? .down : .unknown, fails ? worst.cause : .unknown)
                 forecast.reason = worst.step.reason
+                // Whether or not the fence succeeds, the VM would not work.
+                if !fails, worst.cause == .fencing, let concern { forecast.cause = concern.cause }
             } else if let node = destination {
                 (forecast.destination, forecast.cause, forecast.reason) = (node.node, concern?.cause, concern.map { $0.text + "." })
             }

@@ -19,7 +19,8 @@ extension ClusterState {
             return ProtectionStatus(.unprotected, reason: "\(name(of: vm.owner)) is down, and the VM has not restarted.")
         }
         if forecast.outcome == .restarts, forecast.cause == nil { return ProtectionStatus(.protected, destination: forecast.destination) }
-        return ProtectionStatus(forecast.outcome == .unknown ? .unknown : .unprotected, reason: forecast.reason)
+        let isUnknown = forecast.outcome == .unknown && forecast.cause ?? .unknown == .unknown
+        return ProtectionStatus(isUnknown ? .unknown : .unprotected, reason: forecast.reason)
     }
 
     /// What the administrator can do about VMs that would not fail over from a node.
