@@ -71,7 +71,8 @@ extension ProxmoxConfiguration {
     private static func network(_ options: Options, _ dump: ProxmoxCloudInitDump?, _ path: String, _ leftOut: inout [String]) -> String? {
         let adapters = options.values.map(\.key).filter { $0.wholeMatch(of: /net[0-9]{1,2}/) != nil }
         let servers = list(options.root["nameserver"]?.value ?? dump?.nameservers.joined(separator: " "), of: /[0-9A-Fa-f.:]+/)
-        let domains = list(options.root["searchdomain"]?.value ?? dump?.searchDomains.joined(separator: " "), of: /[0-9A-Za-z_][0-9A-Za-z_.-]*/)
+        let domains = list(
+            options.root["searchdomain"]?.value ?? dump?.searchDomains.joined(separator: " "), of: /[0-9A-Za-z_][0-9A-Za-z_.-]*/)
         var lines = ["version: 2", "ethernets:"]
         var hasStaticAddress = false
         for (index, adapter) in adapters.enumerated() {
@@ -98,7 +99,8 @@ extension ProxmoxConfiguration {
             if !servers.isEmpty { lines += ["      addresses:"] + servers.map { "      - \(scalar($0))" } }
             if !domains.isEmpty { lines += ["      search:"] + domains.map { "      - \($0)" } }
         }
-        let unknown = [("nameserver", "DNS servers"), ("searchdomain", "search domains")].filter { options.root[$0.0]?.value == nil }.map(\.1)
+        let unknown = [("nameserver", "DNS servers"), ("searchdomain", "search domains")].filter { options.root[$0.0]?.value == nil }.map(
+            \.1)
         if hasStaticAddress, dump == nil, !unknown.isEmpty {
             leftOut.append(
                 "The guest has a static address and uses the \(unknown.joined(separator: " and ")) of the Proxmox VE host, which are not "
@@ -127,6 +129,7 @@ extension ImportedMachine {
     public mutating func limitCloudInit(toLevel level: Int?) {
         guard definition.cloudInit?.instanceID != nil, level ?? 0 < ClusterState.outcomeLevel else { return }
         definition.cloudInit?.instanceID = nil
-        findings.add(.changed, "\(Self.newInstanceWarning) Keeping the instance ID requires configuration level \(ClusterState.outcomeLevel).")
+        findings.add(
+            .changed, "\(Self.newInstanceWarning) Keeping the instance ID requires configuration level \(ClusterState.outcomeLevel).")
     }
 }

@@ -238,7 +238,9 @@ enum ProxmoxConfiguration {
 
     // MARK: Other settings
 
-    private static func readCloudInit(_ options: Options, adapters: [String], _ draft: inout MachineDraft, in files: some SourceFiles) throws(ImportProblem) {
+    private static func readCloudInit(
+        _ options: Options, adapters: [String], _ draft: inout MachineDraft, in files: some SourceFiles
+    ) throws(ImportProblem) {
         var messages: [String] = []
         draft.cloudInit = try cloudInit(options, draft.path, in: files, &messages)
         for message in messages { draft.report(draft.cloudInit == nil ? .dropped : .changed, message) }
