@@ -137,6 +137,13 @@ struct BootTests {
         #expect(machine.leftOut.contains { $0.contains("boot order are not imported: \"network\"") } == (level == 20))
     }
 
+    @Test("An unknown firmware is a guess")
+    func unknownFirmware() throws {
+        for source in [Self.proxmox("bios: ovmf2"), Self.vmx("firmware=uefi"), Self.ovf(system: "BiosType=-1")] {
+            #expect(try machine(source).findings.contains { $0.outcome == .guessed && $0.message.contains("--firmware uefi") })
+        }
+    }
+
     @Test("Options override the source, and a TPM without UEFI is reported")
     func overrides() throws {
         let overridden = try machine(Self.vmx("firmware=efi uefi.secureBoot.enabled=TRUE")) { ($0.secureBoot, $0.tpm) = (false, true) }

@@ -94,16 +94,17 @@ struct DocumentedKeyTests {
         let keys = source.keys
         let parents = Set(keys.map { Array($0.dropLast()) })
         // A subtree that the preview lists as a whole is checked with one import, because libvirt has thousands of keys.
-        var listed: Set<[String]> = []
-        for path in keys where !listed.contains(where: { path.starts(with: $0) }) {
+        var listed: [String]?
+        for (index, path) in keys.enumerated() where listed.map(path.starts(with:)) != true {
             guard parents.contains(path) else {
                 #expect(isAccountedFor(path, in: vm, of: source), "\(path.joined(separator: "/")) is lost silently")
                 continue
             }
-            let leaves = keys.filter { $0.starts(with: path) && !parents.contains($0) }
-            let complete = leaves.reduce(vm) { $0.setting($1[...], to: "7") }
-            let isNew = vm.setting(path[...], to: nil).xml == vm.xml
-            if isNew, source.result(of: complete)?.lists(path, exactly: true) == true { listed.insert(path) }
+            let leaves = keys[index...].prefix { $0.starts(with: path) }.filter { !parents.contains($0) }
+            if !vm.has(path[...]) {
+                let complete = leaves.reduce(vm) { $0.setting($1[...], to: "7") }
+                if source.result(of: complete)?.lists(path, exactly: true) == true { listed = path }
+            }
             if source == .libvirt, Self.elementsWithText.contains(path) {
                 #expect(isAccountedFor(path, in: vm, of: source), "The text of \(path.joined(separator: "/")) is lost silently")
             }
@@ -114,12 +115,11 @@ struct DocumentedKeyTests {
     private static let elementsWithText = [["os", "type"], ["os", "loader"], ["os", "nvram"], ["vcpu"], ["memory"], ["cpu", "model"]]
 
     private func isAccountedFor(_ path: [String], in vm: SourceTree, of source: Source) -> Bool {
-        let values = ["7", "other"]
-        let results = values.map { source.result(of: vm.setting(path[...], to: $0)) }
-        let silent = results.filter { $0?.lists(path) == false }
-        guard !silent.isEmpty else { return true }
-        let others = (results + [source.result(of: vm.setting(path[...], to: nil))]).map { $0?.effect }
-        return silent.allSatisfy { result in others.contains { $0 != result?.effect } }
+        func result(_ value: String?) -> ImportedMachine? { source.result(of: vm.setting(path[...], to: value)) }
+        guard let number = result("7"), !number.lists(path) else { return true }
+        let word = result("unknown")
+        let effects = [number, word, result(nil)].map { $0?.effect }
+        return [number, word].allSatisfy { machine in machine?.lists(path) != false || effects.contains { $0 != machine?.effect } }
     }
 
     @Test("The encoding, the line ends and the letter case of keys do not change the VM", arguments: Source.allCases)
@@ -145,7 +145,7 @@ struct DocumentedKeyTests {
         let machine = try imported("/a.xml", MemoryFiles("/a.xml", text)).get()
         func keys(_ outcome: ImportOutcome) -> [String] { machine.findings.filter { $0.outcome == outcome }.flatMap(\.settings) }
         #expect(keys(.dropped) == ["devices/disk[vda]/serial", "devices/disk[vda]/newThing", "devices/graphics/@passwd"])
-        #expect(keys(.ignored) == ["iothreads", "devices/disk[vda]/driver", "devices/disk[vda]/alias"])
+        #expect(keys(.ignored) == ["iothreads", "devices/disk[vda]/driver/@cache", "devices/disk[vda]/alias"])
         #expect(
             machine.leftOut.contains(#"These settings are not imported: "disk[vda]/serial", "disk[vda]/newThing", "graphics/@passwd"."#))
         #expect(!machine.leftOut.joined().contains("secret"))

@@ -59,7 +59,7 @@ struct HardwareTests {
         (vmx("scsi0:0", "scsi0.virtualDev=lsisas1068", "ethernet0.virtualDev=e1000e"), "q35 sata e1000e", "lsisas1068"),
         (vmx("scsi0:0", "scsi0.virtualDev=lsilogic", "guestOS=winNetStandard"), "i440fx ide e1000", "no SATA driver"),
         (vmx("nvme0:0", "guestOS=windows2019srv-64"), "q35 sata e1000", "safe mode"),
-        (vmx("ide0:0", "guestOS=windows9-64", "firmware=efi"), "q35 sata e1000", "Secure Boot"),
+        (vmx("ide0:0", "guestOS=windows9-64", "firmware=efi", "uefi.secureBoot.enabled=true"), "q35 sata e1000", "Secure Boot"),
         (vmx("sata0:0", "ide0:0.present=true", "ide0:0.fileName=b.vmdk"), "q35 sata sata e1000", "Q35 has no IDE"),
         (hyperV(generation: 1), "i440fx ide e1000e", "generation 1"),
         (hyperV(generation: 1, disks: 5), "i440fx ide ide ide ide sata e1000e", "is full"),

@@ -42,6 +42,10 @@ struct SourceTree {
         return copy
     }
 
+    func has(_ path: ArraySlice<String>) -> Bool {
+        path.isEmpty || children.last { $0.name == path.first }?.has(path.dropFirst()) == true
+    }
+
     /// The same settings with names in uppercase.
     var uppercased: SourceTree {
         var copy = self

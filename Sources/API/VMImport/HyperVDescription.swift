@@ -93,7 +93,7 @@ struct HyperVDescription {
                 draft.report(.dropped, Remarks.vlan(id, adapter: index), tag)
             }
             let network = adapter["SwitchName"]?.take() ?? adapter["Name"]?.take() ?? ""
-            draft.adapters.append(.init(mac: adapter["MacAddress"]?.take(), network: network, model: .hyperV))
+            draft.adapters.append(.init(mac: adapter["MacAddress"]?.takeMACAddress(), network: network, model: .hyperV))
         }
     }
 

@@ -6,9 +6,9 @@ extension LibvirtDomain {
             .replaced: """
             channel clock/timer console controller cpu/@match cpu/@migratable cpu/cache cpu/maxphysaddr cpu/numa cpu/topology cpu/vendor \
             features genid graphics input memballoon os/bios os/bootmenu os/loader os/nvram panic pm rng serial video watchdog \
-            disk/address interface/address interface/rom
+            disk/address disk/driver/@discard disk/driver/@error_policy disk/driver/@rerror_policy interface/address interface/rom
             """,
-            .unsupported: "graphics/@passwd graphics/@keymap disk/driver/@error_policy disk/driver/@rerror_policy",
+            .unsupported: "graphics/@passwd graphics/@keymap",
             .hostTuning: """
             cpu/@check cpu/model/@fallback defaultiothread disk/backenddomain disk/driver emulator interface/backend \
             interface/backenddomain interface/coalesce interface/driver interface/tune iothreadids iothreads memory/@dumpCore numatune \

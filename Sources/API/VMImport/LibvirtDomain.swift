@@ -199,7 +199,7 @@ enum LibvirtDomain {
             draft.report(.changed, Remarks.unplugged(adapter: number), interface["link"])
         }
         let model = SourceAdapter(named: interface["model/@type"]?.take())
-        draft.adapters.append(.init(mac: interface["mac/@address"]?.take(), network: network, model: model))
+        draft.adapters.append(.init(mac: interface["mac/@address"]?.takeMACAddress(), network: network, model: model))
         return .adapter(number)
     }
 }

@@ -24,7 +24,7 @@ extension OVFEnvelope {
                 draft.firmware = .uefi
             }
         } else if hardware["System/VirtualSystemType"]?.word?.hasPrefix("vmx") != true {
-            draft.firmwareGuess = "The VM uses BIOS, because the source specifies no firmware. To override: --firmware uefi"
+            draft.firmwareGuess = Remarks.unknownFirmware
         }
     }
 

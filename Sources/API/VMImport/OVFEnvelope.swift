@@ -152,8 +152,7 @@ struct OVFEnvelope {
         for adapter in box where adapter["@enabled"]?.flag != true { adapter.category = .init(category: .inactive) }
         let own = box.filter { $0["@enabled"]?.flag == true }.dropFirst(index).first
         own?["@enabled"]?.take()
-        let standard = item["Address"]?.take { MACAddress(anyForm: $0) == nil ? nil : $0 }
-        let address = standard ?? item["MACAddress"]?.take() ?? own?["@MACAddress"]?.take()
+        let address = item["Address"]?.takeMACAddress() ?? item["MACAddress"]?.takeMACAddress() ?? own?["@MACAddress"]?.takeMACAddress()
         let oVirtModels = ["0": "virtio", "1": "rtl8139", "2": "e1000", "3": "virtio"]
         // VirtualBox writes the exact model only in its own section.
         let kind = own?["@type"]?.take() ?? item["ResourceSubType"]?.take()?.lowercased()
@@ -175,7 +174,7 @@ struct OVFEnvelope {
     private mutating func addDisk(_ item: SourceSetting) {
         let name = "disk\(draft.disks.count + 1)"
         // `ovf:/disk/ID` or `ovf:/file/ID`; VirtualBox leaves the scheme out.
-        let parts = (item["HostResource"]?.take() ?? "").split(separator: "/").map(String.init)
+        let parts = (item["HostResource"]?.value ?? "").split(separator: "/").map(String.init)
         let place = parts.joined(separator: "/")
         let disk = root["DiskSection"]?.all("Disk").first { $0["@diskId"]?.value == parts.last || $0["@fileRef"]?.value == place }
         disk?.take()
@@ -184,6 +183,7 @@ struct OVFEnvelope {
         let size = factor.flatMap { factor in disk?["@capacity"]?.take { UInt64($0)?.multipliedReportingOverflow(by: factor) } }
         let byteCount = size.flatMap { $0.overflow ? nil : $0.partialValue } ?? 0
         let reference = parts.dropLast().last?.lowercased() == "file" ? parts.last : disk?["@fileRef"]?.take()
+        if disk != nil || reference != nil { item["HostResource"]?.take() }
         // oVirt specifies the bus in the disk section.
         let controller = disk?["@disk-interface"]?.take().map { SourceController(named: $0) } ?? controller(of: item)
         draft.disks.append(

@@ -49,6 +49,7 @@ enum ProxmoxConfiguration {
             draft.firmware = .uefi
             draft.secureBoot = options.expand("efidisk0")?["pre-enrolled-keys"]?.takeFlag() ?? false
         }
+        if root["bios"]?.isTaken == false { draft.firmwareGuess = Remarks.unknownFirmware }
         draft.readTPM(root["tpmstate0"])
         let display = options.expand("vga", first: "type")?["type"]?.take(oneOf: "std", "none", "serial0", "serial1", "serial2", "serial3")
         draft.vnc = display == nil || display == "std"
@@ -230,7 +231,7 @@ enum ProxmoxConfiguration {
             if let link = adapter?["link_down"], link.takeFlag() == true { draft.report(.changed, Remarks.unplugged(adapter: index), link) }
             draft.adapters.append(
                 .init(
-                    mac: (short ?? adapter?["macaddr"])?.take(), network: adapter?["bridge"]?.take() ?? "vmbr0",
+                    mac: (short ?? adapter?["macaddr"])?.takeMACAddress(), network: adapter?["bridge"]?.take() ?? "vmbr0",
                     model: SourceAdapter(named: short?.name ?? adapter?["model"]?.take())))
         }
         return keys

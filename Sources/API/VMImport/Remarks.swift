@@ -7,6 +7,7 @@ enum Remarks {
     static let suspended =
         "The VM is suspended (saved or hibernated). Its memory is not imported, so its disks are in the same state as after a power cut. "
         + "Resume it on the old host, shut it down, and copy it again."
+    static let unknownFirmware = "The VM uses BIOS, because the source specifies no known firmware. To override: --firmware uefi"
 
     static func hostProcessor(_ word: String) -> String {
         "The source VM used the host CPU (\(quoted(word))). The VM gets the best CPU model that all nodes support."

@@ -1,3 +1,6 @@
+import ClusterModel
+import VMDefinitions
+
 /// One setting of a source VM, with the settings below it: an XML element or attribute, a key, or a property.
 ///
 /// Readers access the source only through this type. A reader *takes* a setting that it carries over, and reports one that it changes.
@@ -81,6 +84,8 @@ final class SourceSetting {
     func take(oneOf words: String...) -> String? { take { text in words.first { $0 == text.lowercased() } } }
 
     func takeFlag() -> Bool? { take { _ in flag } }
+
+    func takeMACAddress() -> String? { take { MACAddress(anyForm: $0) == nil ? nil : $0 } }
 
     func takeNumber() -> Int? { take { Int($0) } }
 

@@ -50,6 +50,7 @@ struct VMwareConfiguration {
             draft.firmware = .uefi
             draft.secureBoot = root["uefi.secureBoot.enabled"]?.takeFlag() ?? false
         }
+        if root["firmware"]?.isTaken == false { draft.firmwareGuess = Remarks.unknownFirmware }
         draft.readTPM(isPresent("vtpm") ? root["vtpm.present"] : nil)
         draft.readSystem(calledAnyOf: [root["guestOS"]?.take()])
         // Seconds between the machine's clock and UTC.
@@ -161,7 +162,7 @@ struct VMwareConfiguration {
             let mac = setting("addressType")?.word == "static" ? own ?? generated : generated ?? own
             // VMware's default is the AMD PCnet adapter.
             draft.adapters.append(
-                .init(mac: mac?.take(), network: network, model: SourceAdapter(named: setting("virtualDev")?.take() ?? "vlance")))
+                .init(mac: mac?.takeMACAddress(), network: network, model: SourceAdapter(named: setting("virtualDev")?.take() ?? "vlance")))
         }
         return devices
     }
