@@ -104,8 +104,8 @@ struct ProxmoxTests {
         let text = "memory: 512\nscsi0: fast:1/vm-1-disk-0.raw,size=1G\nscsi1: slow:1/vm-1-disk-0.raw,size=2G\n"
         let missing = try imported("/1.conf", MemoryFiles("/1.conf", text)).get().missingImages
         #expect(
-            missing["scsi0"]?.contains(" scsi0-vm-1-disk-0.qcow2.") == true
-                && missing["scsi1"]?.contains(" scsi1-vm-1-disk-0.qcow2.") == true)
+            missing["scsi0"]?.contains(" scsi0-vm-1-disk-0.qcow2`") == true
+                && missing["scsi1"]?.contains(" scsi1-vm-1-disk-0.qcow2`") == true)
         let files = MemoryFiles("/1.conf", text, beside: ["scsi0-vm-1-disk-0.qcow2", "scsi1-vm-1-disk-0.qcow2"])
         #expect(try imported("/1.conf", files).get().images == ["scsi0": "/scsi0-vm-1-disk-0.qcow2", "scsi1": "/scsi1-vm-1-disk-0.qcow2"])
     }
