@@ -23,6 +23,8 @@ struct SiteOwnerTests {
             try await guest.replicate(every: "1h")
             try await dr.apus("replica failover web1 --yes")
             try #require(try await eventually(within: 60) { try await hq.status(of: guest.name)?.replication?.role == .superseded })
+            // Otherwise, dr would create a new replica with the name.
+            try await dr.apus("replica remove web1")
             try await hq.apus("vm delete web1 --yes --purge")
 
             #expect(try await hq.attempt("backup restore web1").errors.contains("Site dr runs the VM web1"))

@@ -50,7 +50,8 @@ struct SiteSpaceTests {
             #expect(try await sites.dr.apus("replica failover --all --plan").contains("deletes the other recovery points"))
             let results: [SiteFailoverResult] = try await sites.dr.json("replica failover web1 --point \(points[0]) --yes")
             #expect(results.map(\.deletedPoints) == [Array(points.dropFirst())])
-            #expect(try await sites.dr.apus("events").contains("has no space to keep them"))
+            // A node writes its events to the log in the background.
+            #expect(try await eventually(within: 60) { try await sites.dr.apus("events").contains("has no space to keep them") })
             #expect(try await eventually(within: 90) { try await sites.dr.status(of: guest.name)?.machine.hasJournal == nil })
             let status = try #require(try await sites.dr.status(of: guest.name))
             #expect(status.state == .running && status.machine.definition.disks.map(\.isThin) == [nil])

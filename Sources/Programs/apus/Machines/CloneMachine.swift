@@ -73,7 +73,10 @@ struct RestoreMachine: RemoteCommand {
         let formerAddresses = found.definition.interfaces.map(\.mac)
         let changed = status.machine.definition.interfaces.filter { !formerAddresses.contains($0.mac) }
         let note = changed.map { " Network adapter \($0.name) has the new MAC address \($0.mac)." }.joined()
-        try show(status) { "\(status.machine.name) was restored.\(note) Start it with: apus vm start \(status.machine.name)" }
+        let next =
+            status.replication?.role.mayRun == false
+            ? "It belongs to another site. See: apus replica list" : "Start it with: apus vm start \(status.machine.name)"
+        try show(status) { "\(status.machine.name) was restored.\(note) \(next)" }
     }
 
     static func text(_ machines: [DeletedMachineStatus]) -> String {
