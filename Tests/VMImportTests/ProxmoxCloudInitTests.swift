@@ -94,6 +94,12 @@ import VMImport
         #expect(machine.definition.cloudInit?.instanceID == nil && (warns(machine, "new instance") || warns(machine, "guest again")))
     }
 
+    @Test("Windows gets its gateways as routes, the IPv4 one first") func gateways() throws {
+        let lines = "ostype: win11\nipconfig0: ip=198.51.100.2/24,gw=198.51.100.1,ip6=2001:db8::2/64,gw6=2001:db8::1\n"
+        let routes = "    routes:\n    - {to: 0.0.0.0/0, via: 198.51.100.1}\n    - {to: '::/0', via: '2001:db8::1'}\n"
+        #expect(try machine(Self.drive + lines).definition.cloudInit?.network?.contains(routes) == true)
+    }
+
     @Test("A VM whose drive was removed does not get its old address back") func withoutDrive() throws {
         let machine = try machine("", dump: Self.noCloud)
         #expect(machine.definition.cloudInit == nil && warns(machine, "ipconfig2"))

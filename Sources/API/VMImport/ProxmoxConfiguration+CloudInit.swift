@@ -50,7 +50,7 @@ extension ProxmoxConfiguration {
     /// The guest's instance ID, with which cloud-init does not configure it again; nil if it is unknown.
     private static func instanceID(_ options: Options, _ dump: ProxmoxCloudInitDump?, _ path: String, _ leftOut: inout [String]) -> String?
     {
-        if options.root["ostype"]?.value?.lowercased().hasPrefix("w") == true {
+        if isWindows(options) {
             leftOut.append(
                 "Apus provides the cloud-init data in the NoCloud format, which Cloudbase-Init reads only if its NoCloud service is "
                     + "enabled. It then configures the guest again, which includes the password of its account.")
@@ -88,11 +88,7 @@ extension ProxmoxConfiguration {
             let fixed = known.filter { $0.wholeMatch(of: /[0-9A-Fa-f.:]+\/[0-9]{1,3}/) != nil }
             if !fixed.isEmpty { lines += ["    addresses:"] + fixed.map { "    - \($0)" } }
             hasStaticAddress = hasStaticAddress || !fixed.isEmpty
-            for (key, name) in [("gw", "gateway4"), ("gw6", "gateway6")] {
-                if let gateway = fields[key], gateway.wholeMatch(of: /[0-9A-Fa-f.:]+/) != nil {
-                    lines.append("    \(name): \(scalar(gateway))")
-                }
-            }
+            lines += gateways(fields, asRoutes: isWindows(options))
             let strange = known.filter { !["dhcp", "auto"].contains($0) && !fixed.contains($0) }
             if !strange.isEmpty { leftOut.append("\(adapter) has an invalid IP address: \(Remarks.list(strange)).") }
             if !servers.isEmpty || !domains.isEmpty { lines.append("    nameservers:") }
@@ -108,6 +104,17 @@ extension ProxmoxConfiguration {
         }
         // Without an address, the image uses DHCP.
         return lines.count > 2 ? lines.joined(separator: "\n") + "\n" : nil
+    }
+
+    private static func isWindows(_ options: Options) -> Bool { options.root["ostype"]?.value?.lowercased().hasPrefix("w") == true }
+
+    /// - Parameter asRoutes: For Cloudbase-Init, which drops `gateway4` if there is also a `gateway6`.
+    private static func gateways(_ fields: [String: String], asRoutes: Bool) -> [String] {
+        let lines = [("gw", "gateway4", "0.0.0.0/0"), ("gw6", "gateway6", "::/0")].compactMap { key, name, destination -> String? in
+            guard let gateway = fields[key], gateway.wholeMatch(of: /[0-9A-Fa-f.:]+/) != nil else { return nil }
+            return asRoutes ? "    - {to: \(scalar(destination)), via: \(scalar(gateway))}" : "    \(name): \(scalar(gateway))"
+        }
+        return asRoutes && !lines.isEmpty ? ["    routes:"] + lines : lines
     }
 
     /// YAML reads some IPv6 addresses as a mapping or a number.
