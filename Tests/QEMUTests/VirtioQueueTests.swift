@@ -16,7 +16,9 @@ struct VirtioQueueTests {
         defer { bed.close() }
         let (definition, folder) = (Sample.definition(disks: 0), bed.machineFolder("web1"))
         var line = try QEMUCommandLine(definition, layout: .generationID, on: Sample.settings(for: definition, folder: folder.path))
-        line.arguments += ["-device", "virtio-net-pci,rx_queue_size=1024,romfile=", "-device", "pcie-root-port,id=spare,chassis=200"]
+        line.arguments += [
+            "-device", "virtio-net-pci,rx_queue_size=1024,romfile=,addr=0x18", "-device", "pcie-root-port,id=spare,chassis=200,addr=0x19",
+        ]
         let process = try await MachineProcess.start(line, folder: folder, user: bed.user)
         defer { kill(process.processID, SIGKILL) }
         let monitor = try await QMPClient.connect(to: folder.controlSocket, within: .seconds(30), logger: Logger(label: "test"))

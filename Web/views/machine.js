@@ -130,7 +130,7 @@ function Loads({ load }) {
 const priorities = { high: 'High', normal: 'Normal', low: 'Low' }
 
 /** @param {{ machine: VMStatus }} props */
-const Settings = ({ machine: { machine: { definition }, state, policy, replication, generationID } }) => h('dl.facts',
+const Settings = ({ machine: { machine: { definition }, state, policy, replication, generationID, hasEnlargedQueues } }) => h('dl.facts',
   replication && together(
     h('dt', 'Replication'), h('dd', h('a', { href: `${pageOf('replication')}?vm=${definition.name}` }, roleText(replication)))),
   h('dt', 'CPU model'), h('dd', definition.cpuModel),
@@ -147,5 +147,6 @@ const Settings = ({ machine: { machine: { definition }, state, policy, replicati
   policy?.isExcludedFromBalancing && together(h('dt', 'Balancing'), h('dd', 'Excluded')),
   h('dt', 'Priority'), h('dd', priorities[policy?.priority ?? 'normal']),
   h('dt', 'Preferred owners'), h('dd', listed(policy?.preferredOwners ?? [], 'then') || 'Any'),
+  hasEnlargedQueues && together(h('dt', 'Virtio queues'), h('dd', 'Enlarged. QEMU 11.1 or later requires a stop and a start.')),
   h('dt', 'UUID'), h('dd', h('small', definition.id)),
   generationID && together(h('dt', 'Generation ID'), h('dd', h('small', generationID))))

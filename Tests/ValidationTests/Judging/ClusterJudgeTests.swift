@@ -150,6 +150,26 @@ import Validation
         for node in evidence.nodes { if evidence.members[node] != nil { change(&evidence.members[node, default: MemberEvidence()]) } }
     }
 
+    @Test func enlargedQueuesAreReportedWithTheRemedy() {
+        var (evidence, facts) = (Self.good(), Self.facts())
+        Self.everywhere(&evidence) { member in for index in member.local.indices { member.local[index].hasEnlargedQueues = true } }
+        for node in [Self.n1, Self.n2] { facts.inventories[node]?.software.qemuVersion = "10.0.13" }
+        #expect(MachineTests.resources(evidence, facts).findings.map { $0.verdict == .pass && $0.reason.contains("QEMU 11.1") } == [true])
+        facts.inventories[Self.n2]?.software.qemuVersion = "11.1.4"
+        for outcome in [MachineTests.resources(evidence, facts), PlatformTests.versions(facts)] {
+            #expect(outcome.findings.contains { $0.verdict == .warning && $0.cure?.contains("--on n2") == true }, "\(outcome)")
+        }
+    }
+
+    @Test func aDeprecatedMachineTypeIsNotItsOwnSuccessor() {
+        var facts = Self.facts()
+        for node in [Self.n1, Self.n2] {
+            facts.inventories[node]?.hypervisor.machineTypes = ["pc-q35-7.2", "pc-q35-10.0", "pc-i440fx-10.0"]
+            facts.inventories[node]?.hypervisor.deprecatedMachineTypes = ["pc-q35-7.2"]
+        }
+        #expect(MachineTests.resources(Self.good(), facts).findings.map { $0.cure?.contains("machine=pc-q35-10.0") } == [true])
+    }
+
     static let faults: [Fault] = [
         Fault("another configuration", ["configuration failure"], "differs from the copy on n1") { evidence, _ in
             evidence.members[n2]?.digest = "beef"

@@ -132,6 +132,7 @@ struct VMCommand: AsyncParsableCommand {
                 ("Ownership", status.epoch == 1 ? "changed once" : "changed \(status.epoch) times"),
                 ("UUID", definition.id.uuidString.lowercased()),
                 ("Generation ID", status.generationID?.uuidString.lowercased()),
+                ("Virtio queues", status.hasEnlargedQueues == true ? "enlarged; QEMU 11.1 or later requires a stop and a start" : nil),
                 ("Memory", Units.mebibytes(definition.memoryMiB)),
                 (
                     "vCPUs",
