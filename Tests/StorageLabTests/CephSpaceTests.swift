@@ -41,8 +41,9 @@ struct CephSpaceTests {
             try await shell.run("apus vm delete before --purge --yes")
             try await shell.createMachine("next", mebibytes: 33)
             try await shell.run("apus vm delete after --yes")
+            try await allocateDuringDiscard(shell)
             try #require(try await eventually(within: 120) { try await shell.client.disks().first?.pendingDiscardByteCount == nil })
-            try await shell.run("apus vm undelete after")
+            try await shell.run("apus vm restore after")
             for name in ["next", "after"] { try await shell.compare(name, with: name) }
             try await shell.run("for vm in next after \(machine.name); do apus vm delete $vm --purge --yes; done; apus disk remove csv1")
         }
@@ -100,6 +101,21 @@ struct CephSpaceTests {
             #expect(
                 try await eventually(within: 180, every: 1_000) { try await access("one", ["write \(object(25)) 1M"], on: index, shell) })
         }
+    }
+
+    /// Creates a VM that needs the space of a long discard. The discard must yield, or a deleted VM would be purged for it.
+    private func allocateDuringDiscard(_ shell: ShellLab) async throws {
+        try await shell.run(
+            """
+            apus disk grow csv1 --size 64G
+            printf 'name: large\\nmemory: 64 MiB\\ndisks: [{ name: root, size: 60 GiB }]\\n' >large.yaml
+            apus vm create large.yaml; apus vm delete large --purge --yes
+            """)
+        let isDiscarding = try await eventually(within: 120, every: 100) {
+            try await (1..<60 << 30).contains(shell.client.disks().first?.pendingDiscardByteCount ?? 0)
+        }
+        try #require(isDiscarding)
+        try await shell.run("apus vm create large.yaml; apus vm delete large --purge --yes")
     }
 
     private func withCluster(_ body: (ClusterStage, ShellLab, LabCeph) async throws -> Void) async throws {
