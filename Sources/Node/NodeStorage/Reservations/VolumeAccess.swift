@@ -36,6 +36,9 @@ package actor VolumeAccess {
     private struct Registration: Hashable {
         /// ``DataPathSession/number``.
         var session: UInt64 = 0
+        /// The membership that the keys belong to. A session outlives an eviction.
+        var cluster: UUID?
+        var node: NodeID?
         var keys: [DiskID: NodeReservationKey] = [:]
         /// Registered, and no entry of the log has shown yet that this node was not fenced before.
         var unconfirmed: [DiskID: NodeReservationKey] = [:]
@@ -127,8 +130,11 @@ package actor VolumeAccess {
 
     // MARK: This node
 
-    /// Whether what is known of registrations is of this session.
-    func isRegistered(through place: Place) -> Bool { self[place.path].session == place.session.number }
+    /// Whether the known registrations belong to this session and this membership.
+    func isRegistered(through place: Place) -> Bool {
+        let known = self[place.path]
+        return known.session == place.session.number && known.cluster == place.cluster && known.node == place.node
+    }
     func key(at disk: DiskID) -> NodeReservationKey? { self[storage.pathID(of: disk)].keys[disk] }
 
     /// What lets this node's VMs write to a volume; nil unless this service has admitted them.
@@ -183,7 +189,7 @@ package actor VolumeAccess {
     /// Those where this node is not registered, as far as it knows.
     private func missingRegistrations(_ place: Place) -> [SharedDisk] {
         if !isRegistered(through: place) {
-            self[place.path] = Registration(session: place.session.number)
+            self[place.path] = Registration(session: place.session.number, cluster: place.cluster, node: place.node)
             // What the process before this one registered stands as long as the data path does.
             for disk in place.session.status.disks {
                 if let key = disk.key, place.isKey(ReservationKey(rawValue: key), of: place.node) {
