@@ -143,7 +143,8 @@ struct PendingStartTests {
         func forecast() throws -> VMForecast? {
             try cluster.state.forecast(failureOf: [cluster.vm.owner], facts: cluster.facts(), at: WallTime(milliseconds: 0)).machines.first
         }
-        #expect(try forecast()?.outcome != .down)
+        // These nodes report no volumes, so the forecast already expects fencing to fail.
+        #expect(try forecast()?.cause == .fencing)
         for _ in 0..<4 { try cluster.fail() }
         #expect(try forecast()?.outcome == .down && forecast()?.reason?.hasPrefix("No node can start the VM.") == true)
     }
