@@ -81,13 +81,16 @@ struct StandbyLabTests {
         try await ShellLab.with(in: "/var/lib/apus", csvGiB: 1, nodes: 3, storage: .ceph, ceph: ceph) { shell in
             try await shell.run(createVM)
             try await wait(in: shell, for: "protected, restarts on n2", command: "apus vm show web")
+            // As long as the OSD of n3 holds only replicas, no I/O of n2 notices the fault.
+            try await shell.lab.ceph().admin(["osd", "primary-affinity", "osd.2", "0"])
             // The OSDs run in the group 64045, and keep their connections.
             let address = try #require(shell.lab.nodes[2].address(on: .storage))
             let rule = "meta skgid != 64045 ip daddr \(address) tcp dport 6800-7300 drop"
             try await shell.run("nft 'table ip block { chain out { type filter hook output priority 0; \(rule); }; }'", on: 1)
-            try await wait(in: shell, for: "n2 cannot reach osd.")
+            try await wait(in: shell, for: "n2 cannot reach osd.2,")
             try await wait(in: shell, for: "protected, restarts on n3", command: "apus vm show web")
 
+            try await shell.lab.ceph().admin(["osd", "primary-affinity", "osd.2", "1"])
             try await shell.lab.nodes[0].powerOff()
             let client = NodeClient(socketPath: shell.lab.nodes[2].apiSocket).waiting(.seconds(60))
             var statuses: [VMStatus] = []
