@@ -37,6 +37,24 @@ struct SiteSpaceTests {
         }
     }
 
+    @Test("A disk that was already thin pauses its guest, and keeps the points until the administrator commits")
+    func thinDiskKeepsPoints() async throws {
+        try await TwoSites.run { sites in
+            let dr = sites.dr
+            let guest = try await sites.guest(1, type: .linux) { $0.disks.append(VMDisk(name: "big", byteCount: 2 << 30, isThin: true)) }
+            try await guest.replicate(every: "1h")
+            let points = try await loseFirstSite(of: guest, leaving: 200 << 20)
+            try await dr.apus("replica failover --all --yes")
+            try await guest.run("(dd if=/dev/zero of=/dev/vdc bs=1M count=2000 oflag=direct >/dev/null 2>&1 &)", at: dr)
+            let isPaused = try await eventually(within: 180) { try await dr.status(of: guest.name)?.state == .ioError }
+            #expect(isPaused)
+            // Several rounds of the automatic commit.
+            try await Task.sleep(for: .seconds(5))
+            #expect(try await dr.status(of: guest.name)?.uncommittedFailover != nil)
+            #expect(try await guest.points(at: dr).map(\.id) == points)
+        }
+    }
+
     @Test("On a full volume, the VM starts on its thick disks, and the failover reports the deleted points")
     func fullVolume() async throws {
         try await TwoSites.run { sites in

@@ -81,14 +81,14 @@ extension LocalMachine {
             .blockdevReopen(Self.members(DiskAttachment.fileOptions(of: thin.node, on: lower))), within: Self.longestWrite)
     }
 
-    /// Whether the writes to a thin disk have come so close to the end of its space that the next one may not fit.
-    package func hasFullThinDisk() async throws -> Bool {
+    /// The thin disks whose writes have come so close to the end of their space that the next one may not fit.
+    package func fullThinDisks() async throws -> [String] {
         let largestWrite: UInt64 = 32 << 20
         let written = try await monitor.execute(.queryBlockStatistics)
-        return thinDisks.contains { thin in
+        return thinDisks.filter { thin in
             guard let end = written.first(where: { $0.nodeName == thin.file })?.writtenEnd else { return false }
             return end + largestWrite > machine.room(of: thin.disk.name)
-        }
+        }.map(\.disk.name)
     }
 
     /// The disks that need more room, by name, with what each has. QEMU tells when it is so far with the others: ``Need/room``.

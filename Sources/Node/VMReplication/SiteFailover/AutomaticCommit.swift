@@ -7,7 +7,9 @@ import NodeContext
 import RecoveryPoints
 import VMRuntime
 
-/// Commits a failover whose guest is paused because its recovery points leave no space for its writes (decision 0093).
+/// Commits a failover whose guest is paused because its recovery points leave no space for a converted disk (decision 0093).
+///
+/// The administrator has chosen a thick disk so that the guest never waits for space. A disk that was always thin can pause its guest.
 struct AutomaticCommit: SitePart {
     let service: MachineService
     let runtime: SiteRuntime
@@ -22,7 +24,7 @@ struct AutomaticCommit: SitePart {
             for entry in candidates {
                 guard let vm = tools.handle(of: entry.name) else { continue }
                 do {
-                    if try await vm.isPausedForSpace() { try await commit(entry, vm) }
+                    try await commitIfNeeded(entry, vm)
                 } catch {
                     guard failed.insert(entry.machine.definition.id).inserted else { continue }
                     let cause = translate(error, while: "Committing the failover of \(entry.name)").message
@@ -32,8 +34,12 @@ struct AutomaticCommit: SitePart {
         }
     }
 
-    private func commit(_ entry: ClusterMachine, _ vm: isolated some SiteHandle) async throws {
+    private func commitIfNeeded(_ entry: ClusterMachine, _ vm: isolated some SiteHandle) async throws {
+        let full = try await vm.disksWithoutSpace()
+        guard !full.isEmpty else { return }
         let points = try await replicas.storedPoints(of: entry)
+        let replicated = try points.flatMap { try PointMetadata($0).definition.disks }
+        guard replicated.contains(where: { $0.isThin != true && full.contains($0.name) }) else { return }
         if entry.machine.detached != nil {
             try await replicas.exclusively(entry.machine.definition.id, "Committing the failover of \(entry.name)") { access in
                 try await access.disks(enforcingQuota: false).keepDetachedDisks(of: points.last)

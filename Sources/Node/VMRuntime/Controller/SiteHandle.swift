@@ -15,7 +15,7 @@ package protocol SiteHandle: PowerHandle {
     func start() async throws(APIError) -> Bool
     func startElsewhere(because exclusion: String) async throws(APIError)
     func stopSuperseded() async
-    func isPausedForSpace() async throws -> Bool
+    func disksWithoutSpace() async throws -> [String]
     func adopt() async
     func show(_ state: VMRunState?, note: String?)
     func launchIncoming(_ guest: RunningGuest, _ layout: HardwareLayout, generationID: UUID?) async throws -> LocalMachine

@@ -56,13 +56,13 @@ extension VMController {
         }
     }
 
-    /// Whether the guest is paused because a thin disk is full and cannot grow.
-    func isPausedForSpace() async throws -> Bool {
-        guard since.full != nil, let local, await local.state == .ioError else { return false }
-        return try await local.hasFullThinDisk()
+    /// The full thin disks that cannot grow; empty unless the guest is paused for that reason.
+    func disksWithoutSpace() async throws -> [String] {
+        guard since.full != nil, let local, await local.state == .ioError else { return [] }
+        return try await local.fullThinDisks()
     }
 
-    /// A VM with an uncommitted failover also accepts smaller steps, because it loses its recovery points when a disk cannot grow.
+    /// A VM with an uncommitted failover also accepts smaller steps, because it can lose its recovery points when a disk cannot grow.
     private func extendDisks(by sizes: [String: UInt64]) async throws -> VirtualMachine? {
         do { return try await allocator.change(.extend(machine: name, disks: sizes)).machine } catch {
             let smaller = sizes.mapValues { ThinRoom.reduced($0) ?? $0 }
