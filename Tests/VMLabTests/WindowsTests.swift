@@ -176,7 +176,7 @@ struct WindowsTests {
 
     private func awaitBoot(of machine: GuestMachine, on node: NodeName) async throws {
         // If the kernel prints nothing, the marker follows the escape sequences of GRUB on the same line.
-        let log = URL(filePath: machine.folder(on: node) + "/serial.log")
+        let log = try URL(filePath: machine.folder(on: node) + "/serial.log")
         let boots = try await eventually(within: 180, every: 500) { try Data(contentsOf: log).range(of: Data("BOOTED".utf8)) != nil }
         if !boots { throw MissedDeadline("It does not boot. \(await machine.story())") }
     }
