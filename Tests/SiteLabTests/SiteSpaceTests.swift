@@ -45,7 +45,8 @@ struct SiteSpaceTests {
             try await guest.replicate(every: "1h")
             let points = try await loseFirstSite(of: guest, leaving: 200 << 20)
             try await dr.apus("replica failover --all --yes")
-            try await guest.run("(dd if=/dev/zero of=/dev/vdc bs=1M count=2000 oflag=direct >/dev/null 2>&1 &)", at: dr)
+            _ = try await guest.waitForWrites(at: dr)
+            try await guest.run("( (sleep 2; dd if=/dev/zero of=/dev/vdc bs=1M count=2000 oflag=direct) >/dev/null 2>&1 &)", at: dr)
             let isPaused = try await eventually(within: 180) { try await dr.status(of: guest.name)?.state == .ioError }
             #expect(isPaused)
             // Several rounds of the automatic commit.
