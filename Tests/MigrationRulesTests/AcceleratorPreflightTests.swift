@@ -46,6 +46,27 @@ struct AcceleratorPreflightTests {
         #expect(reasons.count == 1 && reasons.allSatisfy { $0.hasPrefix("n2 cannot access shared disk d.") }, "\(reasons)")
     }
 
+    @Test("A read-only volume prevents a migration only if the VM would lose its write access")
+    func readOnlyVolume() {
+        func node(_ name: String, _ severity: NodeFault.Severity?, disk: String = "d") -> NodeFacts {
+            var facts = Self.node(name, .kvm)
+            var volume = VolumeCondition(disk: DiskID(disk), label: "data", access: .registered)
+            volume.writeFault = severity.map { NodeFault($0, "cannot write to the volume data", remedy: "Map it read-write.") }
+            facts.condition = NodeCondition()
+            facts.condition?.volumes = [volume]
+            return facts
+        }
+        let readOnly = node("n2", .blocking)
+        // The first source reports no condition.
+        for source in [Self.node("n1", .kvm), node("n1", nil), node("n1", .degraded), node("n1", .blocking, disk: "other")] {
+            #expect(Self.check(running: .kvm, from: source, to: readOnly) == ["n2 cannot write to the volume data. Map it read-write."])
+        }
+        #expect(Self.check(running: .kvm, from: node("n1", .blocking), to: readOnly).isEmpty)
+        for destination in [node("n2", nil), node("n2", .unknown), node("n2", .degraded), node("n2", .blocking, disk: "other")] {
+            #expect(Self.check(running: .kvm, from: node("n1", nil), to: destination).isEmpty)
+        }
+    }
+
     @Test(
         "The queues of the running VM decide whether it can migrate to a QEMU version",
         arguments: [("7.2.22", false), ("10.0.13", false), ("11.0.4", false), ("", false), ("11.1.0", true), ("12.0.0", true)])

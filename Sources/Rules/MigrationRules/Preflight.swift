@@ -77,7 +77,10 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
         reasons.append("\(destination) cannot access shared disk \(disk). Check its storage connection with: apus disk list")
     }
     for volume in facts.destination.condition?.volumes ?? [] where facts.machine.neededDisks.contains(volume.disk) {
-        if let fault = volume.writeFault, fault.severity == .blocking { reasons.append("\(destination) \(fault.problem). \(fault.remedy)") }
+        guard let fault = volume.writeFault, fault.severity == .blocking else { continue }
+        // The VM loses nothing if the volume is read-only on the source too.
+        let onSource = facts.source.condition?.volumes.first { $0.disk == volume.disk }
+        if onSource?.writeFault?.severity != .blocking { reasons.append("\(destination) \(fault.problem). \(fault.remedy)") }
     }
     if facts.machinesOnDestination.contains(vm) {
         reasons.append("\(destination) already has a VM named \(vm).")
