@@ -136,6 +136,25 @@ struct ReplicaPlacementTests {
         #expect(forced.problems.isEmpty == ["bridge", "trunk"].contains(cause))
     }
 
+    @Test("The write test of the owner decides the forecast, and only a read-only volume blocks the failover")
+    func writeFaults() {
+        var site = Site(freeMiB: [4_000], replicaMiB: [1_024])
+        let (node, vm) = (site.ids[0], site.replicas[0])
+        func report(_ severity: NodeFault.Severity) {
+            site.facts[node]?.condition?.volumes[0].writeFault = NodeFault(severity, "cannot write", remedy: "Repair it.")
+        }
+        #expect(site.forecast == [.protected])
+        report(.unknown)
+        #expect(site.nodes == ["n1"] && site.forecast == [.unknown])
+        #expect(site.state.startWarnings(about: vm, in: site.placement) == ["vm0 might not start. n1 cannot write. Repair it."])
+        report(.degraded)
+        #expect(site.nodes == ["n1"] && site.forecast == [.unprotected])
+        #expect(site.state.startWarnings(about: vm, in: site.placement) == ["vm0 might not work. n1 cannot write. Repair it."])
+        report(.blocking)
+        #expect(site.nodes == [nil] && site.forecast == [.unprotected])
+        #expect(site.placement.problems[vm.name]?.contains("n1 owns the VM and cannot write to the volume csv1.") == true)
+    }
+
     @Test("An unknown fact neither blocks a failover nor counts as protection")
     func unknownFacts() {
         var site = Site(freeMiB: [4_000], replicaMiB: [1_024])

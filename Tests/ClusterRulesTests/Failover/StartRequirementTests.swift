@@ -124,6 +124,24 @@ struct StartRequirementTests {
         #expect(try cluster.facts[n2]?.connects(definition, leaving: self.cluster(nodes: 2).facts[n1]) == false)
     }
 
+    @Test("A VM in a network without an uplink stays down, although the standby has that network")
+    func hostOnlyNetwork() throws {
+        var cluster = try cluster(nodes: 2)
+        let network = NetworkName(unchecked: "lan")
+        cluster.state.machines[name]?.machine.definition.interfaces[0].network = network
+        for id in [n1, n2] { cluster.facts[id]?.networks = ["lan": NetworkReach(bridge: "br0")] }
+        cluster.state.machineNetworks = [network: ClusterNetwork(name: network, uplink: "eno1")]
+        #expect(try forecast(cluster).outcome == .restarts)
+
+        cluster.state.machineNetworks = [network: ClusterNetwork(name: network, uplink: nil)]
+        let vm = try forecast(cluster)
+        #expect(vm.outcome == .down && vm.cause == .incompatible, "\(vm)")
+        #expect(vm.reason == "The network lan has no uplink, so the VM cannot start on another node.")
+
+        cluster.state.machines[name]?.policy?.possibleOwners = [NodeName(unchecked: "node2")]
+        #expect(try forecast(cluster).outcome == .restarts)
+    }
+
     @Test("A probe without a result makes the forecast unknown, and does not redirect the failover")
     func unknownResult() throws {
         let fault = NodeFault(.unknown, "has no result", remedy: "Wait.")
