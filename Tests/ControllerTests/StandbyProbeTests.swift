@@ -44,6 +44,35 @@ struct StandbyProbeTests {
         #expect(fault([], host: []) == BridgeFault(.noUplink))
     }
 
+    @Test("A trial runs after a minute, then every five minutes, sooner after a failure, and at once after a QEMU update")
+    func trialSchedule() {
+        let start = ContinuousClock.now
+        let fault = NodeFault(.blocking, "cannot provide a display", remedy: "Reinstall seabios.")
+        var schedule = TrialSchedule()
+        func due(at second: Int, revision: String? = "1", among needed: Set<HostFacility> = [.qemu, .display]) -> Set<HostFacility> {
+            schedule.due(among: needed, revision: revision, at: start + .seconds(second))
+        }
+        schedule.start(revision: "1", at: start)
+        #expect(due(at: 59).isEmpty)
+        #expect(due(at: 60) == [.qemu, .display])
+        schedule.record(nil, of: .qemu, at: start + .seconds(60))
+        schedule.record(fault, of: .display, at: start + .seconds(60))
+        #expect(due(at: 69).isEmpty)
+        #expect(due(at: 70) == [.display])
+        #expect(schedule.fault(of: .display) == fault)
+        #expect(due(at: 359, among: [.qemu]).isEmpty)
+        #expect(schedule.fault(of: .display) == nil)
+        #expect(due(at: 360, among: [.qemu]) == [.qemu])
+
+        schedule.record(fault, of: .qemu, at: start + .seconds(360))
+        schedule.record(nil, of: .qemu, at: start + .seconds(370))
+        #expect(schedule.fault(of: .qemu) == nil)
+        #expect(due(at: 371, revision: nil, among: [.qemu]).isEmpty)
+        #expect(due(at: 372, revision: "2", among: [.qemu]) == [.qemu])
+        schedule.record(nil, of: .qemu, at: start + .seconds(372))
+        #expect(due(at: 373, revision: "2", among: [.qemu]).isEmpty)
+    }
+
     @Test("A failed fence device stays failed after a restart, and in its own cluster only")
     func fenceDevices() async throws {
         let directory = "/tmp/apus-fence-\(UUID().uuidString.prefix(8))"
@@ -90,6 +119,63 @@ extension VMControllerTests {
             #expect(try await rig.controller.start())
             let warnings = rig.controller.environment.pendingEvents.all.filter { $0.sentence?.hasSuffix(explanation) == true }
             #expect(warnings.map(\.severity) == [.warning])
+        }
+    }
+
+    @Test("an automatic start leaves a node with a read-only volume only if another node can run the VM")
+    func startElsewhere() async throws {
+        try await withController { rig in
+            func condition(_ severity: NodeFault.Severity) -> NodeCondition {
+                var condition = NodeCondition()
+                condition.volumes = [VolumeCondition(disk: volume, label: "data", access: .registered)]
+                condition.volumes[0].writeFault = NodeFault(severity, "cannot write to the volume data", remedy: "Map it read-write.")
+                return condition
+            }
+            func probe(finds severity: NodeFault.Severity) {
+                let found = condition(severity)
+                rig.controller.environment.condition.attach { _ in found }
+            }
+            func reason(beside other: NodeFacts) async -> String? { await rig.controller.reasonToStartElsewhere { _ in [n2.id: other] } }
+            let healthy = await MemoryHosts(log: rig.log, clock: rig.clock).facts(of: n2.name)
+            var (readOnly, full) = (healthy, healthy)
+            readOnly.condition = condition(.blocking)
+            full.memoryAvailableMiB = 0
+
+            probe(finds: .blocking)
+            _ = try await rig.controller.ownFacts()
+            #expect(await reason(beside: healthy) == "n1 cannot write to the volume data. Map it read-write.")
+            #expect(await reason(beside: readOnly) == nil)
+            #expect(await reason(beside: full) == nil)
+            // The last reported facts are now outdated.
+            probe(finds: .degraded)
+            #expect(await reason(beside: healthy) == nil)
+
+            // This node has no peers, so the VM starts here.
+            probe(finds: .blocking)
+            _ = try await rig.controller.ownFacts()
+            _ = try await rig.boot()
+        }
+    }
+
+    @Test("the repository of a restore is unknown until its test, degraded while it does not open, and forgotten after the restore")
+    func restoreSource() async throws {
+        try await withController { rig in
+            let probe = RestoreSourceProbe(environment: rig.controller.environment)
+            let (location, start) = ("/mnt/nas", ContinuousClock.now)
+            let later = start + .seconds(3_600)
+            func severity() async -> NodeFault.Severity? { await probe.faults(of: [location])?[location]?.severity }
+            #expect(await severity() == .unknown)
+            await probe.testSources(dueAt: start) { _ in true }
+            #expect(await severity() == .unknown)
+            // The cluster has no key for the repository.
+            await probe.testSources(dueAt: later) { await probe.canOpen($0) }
+            #expect(await severity() == .degraded)
+            await probe.testSources(dueAt: start + .seconds(59)) { _ in true }
+            #expect(await severity() == .degraded)
+            await probe.testSources(dueAt: later) { _ in true }
+            #expect(await severity() == nil)
+            #expect(await probe.faults(of: []) == nil)
+            #expect(await severity() == .unknown)
         }
     }
 }

@@ -9,33 +9,21 @@ package actor HostProbe {
         var missing: Task<[String], Never>
         var deadline = ContinuousClock.now + .milliseconds(200)
     }
-    private struct Trial {
-        var fault: NodeFault?
-        var next: ContinuousClock.Instant
-    }
-
-    private static let trialInterval = Duration.seconds(300)
-    private static let retryInterval = Duration.seconds(10)
 
     private let check: FacilityCheck
     private var fileCheck: FileCheck?
     private var needed: Set<HostFacility> = []
-    private var trials: [HostFacility: Trial] = [:]
+    private var trials = TrialSchedule()
 
     package init(host: HostCapabilities, runtime: String) { check = FacilityCheck(user: host.machineUser, runtime: runtime) }
 
-    /// Runs the trials until it is canceled. The first ones wait a minute, because a node that has just started has VMs to start.
+    /// Runs the trials until it is canceled.
     package func run() async {
-        var (revision, firstTrial) = (check.qemuRevision, ContinuousClock.now + .seconds(60))
+        trials.start(revision: check.qemuRevision, at: .now)
         while await pause(about: .seconds(5)) {
-            if let current = check.qemuRevision, current != revision {
-                (revision, firstTrial) = (current, .now)
-                for facility in trials.keys { trials[facility]?.next = .now }
-            }
-            trials = trials.filter { needed.contains($0.key) }
-            for facility in needed where ContinuousClock.now >= trials[facility]?.next ?? firstTrial {
+            for facility in trials.due(among: needed, revision: check.qemuRevision, at: .now) {
                 let fault = await check.trial(of: facility)
-                trials[facility] = Trial(fault: fault, next: .now + (fault == nil ? Self.trialInterval : Self.retryInterval))
+                trials.record(fault, of: facility, at: .now)
             }
         }
     }
@@ -44,7 +32,7 @@ package actor HostProbe {
     package func faults(of facilities: Set<HostFacility>) -> [String: NodeFault]? {
         needed = facilities
         let faults = facilities.compactMap { facility in
-            (check.fault(of: facility) ?? trials[facility]?.fault).map { (facility.rawValue, $0) }
+            (check.fault(of: facility) ?? trials.fault(of: facility)).map { (facility.rawValue, $0) }
         }
         return faults.isEmpty ? nil : Dictionary(uniqueKeysWithValues: faults)
     }

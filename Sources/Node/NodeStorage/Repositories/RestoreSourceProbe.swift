@@ -23,11 +23,14 @@ package actor RestoreSourceProbe {
 
     /// Runs until it is canceled.
     package func run() async {
-        while await pause(about: .seconds(5)) {
-            for (location, source) in sources where ContinuousClock.now >= source.next {
-                let opens = await canOpen(location)
-                if sources[location] != nil { sources[location] = Source(opens: opens, next: .now + Self.interval) }
-            }
+        while await pause(about: .seconds(5)) { await testSources(dueAt: .now, with: { await self.canOpen($0) }) }
+    }
+
+    /// Tests each repository whose next test is due.
+    func testSources(dueAt now: ContinuousClock.Instant, with canOpen: @Sendable (String) async -> Bool) async {
+        for (location, source) in sources where now >= source.next {
+            let opens = await canOpen(location)
+            if sources[location] != nil { sources[location] = Source(opens: opens, next: .now + Self.interval) }
         }
     }
 
@@ -43,7 +46,7 @@ package actor RestoreSourceProbe {
         return faults.isEmpty ? nil : faults
     }
 
-    private func canOpen(_ location: String) async -> Bool {
+    func canOpen(_ location: String) async -> Bool {
         do {
             try await catalog.repository(at: location).open()
             return true

@@ -28,12 +28,14 @@ extension VMController {
     /// Why an automatic start must not use this node; nil if it may.
     ///
     /// QEMU starts on a read-only volume, but the guest then stops at its first write. The VM stays if no other node can run it.
-    func reasonToStartElsewhere() async -> String? {
+    ///
+    /// - Parameter destinations: Reads the facts of the nodes that accept VMs. It is called only if this node has a fault.
+    func reasonToStartElsewhere(among destinations: @Sendable (ClusterState) async throws -> [NodeID: NodeFacts]) async -> String? {
         guard let unmet = await unmetRequirement(isRecentEnough: true, where: { $0.cause == .storage && $0.severity == .blocking }),
             let state = await registry.state, let vm = state.machines[name]
         else { return nil }
         do {
-            let choice = state.moveDestination(for: vm, named: nil, on: try await factsOfTakers(in: state))
+            let choice = state.moveDestination(for: vm, named: nil, on: try await destinations(state))
             return if case .found = choice { unmet.message } else { nil }
         } catch {
             logger.warning("cannot find another node for a VM", metadata: ["vm": "\(name)", "reason": "\(error)"])

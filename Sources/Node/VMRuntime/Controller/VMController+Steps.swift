@@ -158,7 +158,9 @@ extension VMController {
         if attempts.reason != nil { rest.note = before }
         do {
             if let exclusion = await exclusion { throw error(.refused, exclusion) }
-            if let reason = await reasonToStartElsewhere() { throw error(.refused, reason) }
+            if let reason = await reasonToStartElsewhere(among: { try await self.factsOfTakers(in: $0) }) {
+                throw error(.refused, reason)
+            }
             try await launch(stored.machine)
         } catch { return await startFailed(because: "\(error)") }
         attempts.started(at: clock.now)
