@@ -57,6 +57,8 @@ import Testing
         let expected: ClosedRange<UInt64> = isThin ? 0...0 : (512 << 20)...(1 << 30)
         #expect(decide().keepsPoints && expected.contains(needed))
         #expect(decide().convertedDisks.isEmpty == isThin && decide().warnings.joined().contains("become thin") == !isThin)
+        // A disk that was always thin pauses its guest instead.
+        #expect(decide().warnings.joined().contains("Apus deletes them") == !isThin)
         let (single, committed) = (decide([Self.new]), decide(commits: true))
         #expect(!single.keepsPoints && single.neededBytes.isEmpty && single.warnings.isEmpty)
         state.level = ClusterState.recoveryLevel - 1

@@ -54,8 +54,8 @@ public struct PointRetention: Hashable, Sendable {
             }
         }
         if keepsPoints {
-            warnings.append(
-                "The recovery points use volume space until you run `apus replica commit`. Apus deletes them if a guest needs that space.")
+            let deletion = convertedDisks.isEmpty ? "" : " Apus deletes them if the guest needs that space for a converted disk."
+            warnings.append("The recovery points use volume space until you run `apus replica commit`.\(deletion)")
             return
         }
         if hasOthers {
