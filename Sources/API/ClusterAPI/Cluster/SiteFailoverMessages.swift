@@ -137,7 +137,7 @@ public struct SiteFailoverStep: Hashable, Sendable, Codable, Described {
     public var point: String?
     /// See ``SiteFailoverRequest/commit``.
     public var commit: Bool?
-    /// For `promote`, true if ``commit`` is set only because the volume cannot keep the recovery points. From level 22 on.
+    /// For `promote`, true if ``commit`` is set only because the volume cannot keep the recovery points. An older node ignores it.
     public var lacksSpace: Bool?
     /// For `start`, the planned node.
     public var node: NodeName?

@@ -50,12 +50,11 @@ struct SiteFailover: SitePart {
         }
         guard !ready.isEmpty else { return omitted }
         await interruptRehearsal()
-        let knowsShortage = try await currentState().hasLevel(ClusterState.outcomeLevel)
         let promoted = await CancelableBatches.run(ready.map(\.0), size: Self.concurrency, name: \.name) { batch in
             let done = await perform(.promote, on: batch.filter(request.promotes)) { step, entry in
                 (step.point, step.commit) = (request.point, request.commit)
                 guard assessment.placement.losingPoints[entry.name] != nil else { return }
-                (step.commit, step.lacksSpace) = (true, knowsShortage ? true : nil)
+                (step.commit, step.lacksSpace) = (true, true)
             }
             return batch.map { entry in done.first { $0.vm == entry.name } ?? SiteFailoverResult(vm: entry.name) }
         }
