@@ -137,6 +137,14 @@ struct BootTests {
         #expect(machine.leftOut.contains { $0.contains("boot order are not imported: \"network\"") } == (level == 20))
     }
 
+    @Test("A Linux VM with Secure Boot can be imported with IDE disks, and the preview reports the difference")
+    func ideDisks() throws {
+        let source = Self.proxmox("bios: ovmf\nefidisk0: s:e,efitype=4m,pre-enrolled-keys=1").replacing("win11", with: "l26")
+        let machine = try machine(source) { $0.diskBus = .ide }
+        #expect(!machine.definition.hasSecureBoot && machine.definition.disks.map(\.bus) == [.ide, .ide])
+        #expect(machine.leftOut.contains { $0.hasPrefix("Secure Boot is disabled, unlike in the source,") })
+    }
+
     @Test("An unknown firmware is a guess")
     func unknownFirmware() throws {
         for source in [Self.proxmox("bios: ovmf2"), Self.vmx("firmware=uefi"), Self.ovf(system: "BiosType=-1")] {

@@ -90,6 +90,9 @@ extension MachineDraft {
                     .changed,
                     "\(name) is \(state), unlike in the source. This setting requires a cluster with configuration level "
                         + "\(ClusterState.outcomeLevel).")
+            } else if field == \VMDefinition.secureBoot, source == true, !isDefaultOn, choices.diskBus == .ide {
+                findings.add(
+                    .changed, "Secure Boot is disabled, unlike in the source, because it requires Q35, which has no IDE controller.")
             } else {
                 definition[keyPath: field] = source
             }
