@@ -69,7 +69,9 @@ struct ImageWrite: @unchecked Sendable {
         // Only librbd accesses the buffer until the request completes.
         nonisolated(unsafe) let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: range.count, alignment: 16)
         let bytes = buffer.baseAddress?.assumingMemoryBound(to: CChar.self)
-        client.start({ $0.rbd_aio_read($1, range.lowerBound, buffer.count, bytes, $2) }) { status in
+        client.start {
+            $0.rbd_aio_read($1, range.lowerBound, buffer.count, bytes, $2)
+        } completion: { status in
             defer { buffer.deallocate() }
             if status < 0 { fail(status) } else { body(UnsafeRawBufferPointer(buffer)) }
         }

@@ -78,7 +78,7 @@ package actor VolumeService: NodeComponent {
             throw error(.refused, "Volume \(request.volume) still contains \(names). Drain it first: apus disk drain \(request.volume)")
         }
         do {
-            try await registry.cancelDiscards(on: id)
+            try await storage.cancelDiscards(on: id, in: registry)
             if state.disks[id] != nil { try await registry.settle(.removeDisk(disk: id), requestedBy: requester) { $0.disks[id] == nil } }
             if backend != nil { return try await removeBackendDisk(id, in: state) }
             try await performOnAllNodes(

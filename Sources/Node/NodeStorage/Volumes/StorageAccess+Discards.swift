@@ -67,15 +67,17 @@ extension StorageAccess {
         let remaining = await registry.awaitRelease(of: own, within: deadline - .now)
         return try await body(remaining.isEmpty && !activeDiscards.contains(disk))
     }
+
+    /// Stops returning the space of a volume that is about to be removed or formatted, and waits briefly for the I/O in progress.
+    package func cancelDiscards(on disk: DiskID, in registry: any MachineRegistry) async throws {
+        if let pending = await registry.state?.pendingDiscards?.filter({ $0.disk == disk }), !pending.isEmpty {
+            try await registry.endDiscard(of: pending)
+        }
+        await registry.awaitRelease(of: registry.state?.discardLeases(on: disk) ?? [], within: .seconds(20))
+    }
 }
 
 extension MachineRegistry {
-    /// Stops returning the space of a volume that is about to be removed or formatted, and waits briefly for the I/O in progress.
-    package func cancelDiscards(on disk: DiskID) async throws {
-        if let pending = await state?.pendingDiscards?.filter({ $0.disk == disk }), !pending.isEmpty { try await endDiscard(of: pending) }
-        await awaitRelease(of: state?.discardLeases(on: disk) ?? [], within: .seconds(20))
-    }
-
     fileprivate func endDiscard(of extents: [Extent]) async throws {
         try await settle(.changeLeases(change: .endDiscard(extents: extents)), requestedBy: nil) {
             extents.excluding($0.pendingDiscards ?? []) == extents.merged

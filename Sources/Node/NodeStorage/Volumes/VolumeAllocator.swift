@@ -127,7 +127,7 @@ package struct VolumeAllocator: NodeComponent {
             throw error(
                 .refused, "\(state.name(of: lease.node)) is still using \(id). Wait for its operation, or start that node if it is down.")
         }
-        if force { try await registry.cancelDiscards(on: id) }
+        if force { try await storage.cancelDiscards(on: id, in: registry) }
     }
 
     private func coordinator() throws(APIError) -> NodeClient {

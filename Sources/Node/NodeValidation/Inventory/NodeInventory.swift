@@ -55,3 +55,8 @@ struct UnreadableFact: Hashable, Sendable, Codable {
         self.reason = reason
     }
 }
+
+extension NodeInventory {
+    /// Whether the node's QEMU cannot receive VMs with enlarged ``VirtioQueues``.
+    var rejectsEnlargedQueues: Bool { VirtioQueues.areRejected(byQEMU: software.qemuVersion ?? "") }
+}

@@ -122,8 +122,3 @@ enum PlatformTests: TestFamily {
         return findings.isEmpty ? .notApplicable("No node has SELinux or AppArmor.") : TestOutcome(findings)
     }
 }
-
-extension NodeInventory {
-    /// Whether the node's QEMU cannot receive VMs with enlarged ``VirtioQueues``.
-    var rejectsEnlargedQueues: Bool { VirtioQueues.areRejected(byQEMU: software.qemuVersion ?? "") }
-}
