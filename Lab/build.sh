@@ -98,11 +98,11 @@ copy_sources() {
 # publish GOAL - links the products of this build into a directory of the checkout's own, which builds of other checkouts do not change.
 publish() {
   local programs other product
-  # The lab finds its scripts and the console's pages above the programs.
+  # The lab finds its scripts, the console's pages and the benchmarks' sources above the programs.
   for other in "$root"/programs/*; do [ -e "$other/Lab" ] || rm -rf "$other"; done
   programs=$root/programs/$(sha256sum <<<"$checkout" | cut -c 1-12)
   mkdir -p "$programs/debug" "$checkout/.build"
-  ln -sfn -t "$programs" "$checkout/Lab" "$checkout/Web"
+  ln -sfn -t "$programs" "$checkout/Lab" "$checkout/Web" "$checkout/Bench"
   # The cache also has products of other builds, so the list comes from the build plan.
   grep "^  \"$1\":" "$cache/build/debug.yaml" | grep -oP '<\K[^<]+-debug\.(exe|test)(?=>)' |
     sed -E 's/-[^-]+-[^-]+-linux-[^-]+-debug//; s/\.exe$//; s/\.test$/.xctest/' | while read -r product; do
