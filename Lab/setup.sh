@@ -56,7 +56,7 @@ case ${1:-} in
     )
     [ "$1" = demo ] || packages+=("${ceph[@]}")
     ;;
-  bench) packages+=(etcd-server etcd-client) ;;
+  bench) packages+=(etcd-server etcd-client tini) ;;
   browser) packages+=(chromium chromium-driver python3-pip nodejs node-typescript oathtool) ;;
   files) packages+=(guestfish libguestfs-xfs linux-image-amd64) ;;
   s3) packages+=(tinyproxy-bin) ;;

@@ -6,6 +6,9 @@ import Lab
 /// memory unless told otherwise, and with it.
 struct VirshSide: Side {
     static let prefix = "bvirsh"
+    /// Reaps an exited QEMU at once, as systemd does on a real host. `virsh migrate` waits until the source's process is gone, and the
+    /// init process of a container can take seconds to reap it.
+    private static let subreaper = ["/usr/bin/tini", "-s", "--"]
     var name: String { "virsh \(version)\(usesTLS ? " --tls" : "")" }
     let version: String
     let lab: Lab
@@ -40,13 +43,13 @@ struct VirshSide: Side {
         let scripts = (tools.scripts as NSString).deletingLastPathComponent + "/Bench"
         let (script, hypervisor) = (scripts + "/libvirt-node.sh", Hypervisor(acceleration, scripts: scripts))
         guard access(script, X_OK) == 0 else { throw BenchError("\(script) is missing. Run the benchmark from the source tree.") }
-        guard access("/usr/bin/virsh", X_OK) == 0, access("/usr/sbin/libvirtd", X_OK) == 0 else {
-            throw BenchError("virsh and libvirtd are missing; `make bench` installs them.")
+        for program in ["/usr/bin/virsh", "/usr/sbin/libvirtd", subreaper[0]] where access(program, X_OK) != 0 {
+            throw BenchError("\(program) is missing; `make bench` installs it.")
         }
         let guest = try await LabGuest.build(tools)
         let lab = try await LabBuilder(LabDescription(prefix: prefix, storage: storage), tools: tools, nodes: .bare).up()
         try await makeAuthority(lab)
-        let daemons = try lab.nodes.map { try $0.start([script, $0.address(on: .migration) ?? ""], seconds: 7_200) }
+        let daemons = try lab.nodes.map { try $0.start(subreaper + [script, $0.address(on: .migration) ?? ""], seconds: 7_200) }
         for node in lab.nodes { try await waitForLibvirt(node, hypervisor) }
         let disk = try await VirshDisk(creatingIn: lab)
         if let secret = disk.secret { try await define(secret, in: lab) }
