@@ -33,7 +33,7 @@ struct ApusSide: Side {
 
     func definition(_ name: String, _ shape: GuestShape, mac: String = GuestShape.mac) throws -> VMDefinition {
         guard let address = MACAddress(mac) else { throw BenchError("\(mac) is not a MAC address.") }
-        var adapter = VMInterface(name: "net0", mac: address, bridge: "br0")
+        var adapter = VMInterface(name: "net0", mac: address, bridge: "br0", hasMACFilter: true)
         adapter.effectiveModel = shape.adapterModel
         if shape.queues > 1 { adapter.queues = shape.queues }
         return VMDefinition(
