@@ -16,8 +16,11 @@ public func pause(for duration: Duration) async -> Bool {
 public func pause(about duration: Duration) async -> Bool {
     let grid = Duration.milliseconds(250)
     let beats = ((ContinuousClock.now - sharedStart + duration) / grid).rounded()
-    do { try await Task.sleep(until: sharedStart + grid * beats, clock: .continuous) } catch { return false }
-    return true
+    let ticks = Inbox<Void>()
+    let timer = SharedTimer(at: sharedStart + grid * beats) { ticks.finish() }
+    defer { timer.cancel() }
+    for await _ in ticks {}
+    return !Task.isCancelled
 }
 private let sharedStart = ContinuousClock.now
 

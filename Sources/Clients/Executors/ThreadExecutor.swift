@@ -13,6 +13,12 @@ import Synchronization
 public final class ThreadExecutor: SerialExecutor {
     private let loop: ExecutorLoop
 
+    /// The same thread as an executor preference for a task.
+    ///
+    /// Such a task runs its nonisolated code on this thread and resumes here, without a detour over Swift's shared threads. It must not call
+    /// an actor without a thread of its own, because this thread could then run the jobs of other tasks on that actor.
+    public var tasks: any TaskExecutor { ThreadTaskExecutor(self) }
+
     /// - Parameter label: What the thread is called in top(1) and gdb(1); the first 15 bytes count.
     public init(label: String) { loop = ExecutorLoop.start(label) }
     deinit { loop.stop() }
@@ -43,6 +49,17 @@ public final class ThreadExecutor: SerialExecutor {
     }
 
     public func checkIsolated() { precondition(loop.isCurrent, "not on the thread of the executor") }
+}
+
+private final class ThreadTaskExecutor: TaskExecutor {
+    private let thread: ThreadExecutor
+
+    init(_ thread: ThreadExecutor) { self.thread = thread }
+
+    func enqueue(_ job: consuming ExecutorJob) {
+        let job = UnownedJob(job)
+        thread.run { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+    }
 }
 
 /// Ends with its last reference.
@@ -77,12 +94,14 @@ private final class ExecutorLoop: Sendable {
         var lastWatch: UInt64 = 0
         /// How the thread waits, or is about to; who puts something then has to wake it.
         var sleep = Sleep.none
+        /// When that wait times out; nil if it has no timeout.
+        var sleepEnd: ContinuousClock.Instant?
         var isStopped = false
         var thread: pthread_t?
     }
     private let state = Mutex(State())
+    private let semaphore = MonotonicSemaphore()
     /// One end of a pair of sockets: readable when the thread is to look for work. (Swift's module of Glibc has no eventfd.)
-    private let semaphore = DispatchSemaphore(value: 0)
     private let bell: Int32
     private let ringer: Int32
 
@@ -114,7 +133,13 @@ private final class ExecutorLoop: Sendable {
     var isCurrent: Bool { state.withLock { $0.thread.map { pthread_equal($0, pthread_self()) != 0 } ?? false } }
 
     func put(_ work: @escaping @Sendable () -> Void) { change { $0.work.append(work) } }
-    func setAlarm(_ time: ContinuousClock.Instant, _ work: @escaping @Sendable () -> Void) { change { $0.alarm = (time, work) } }
+    func setAlarm(_ time: ContinuousClock.Instant, _ work: @escaping @Sendable () -> Void) {
+        let wakesInTime = state.withLock { state in
+            state.alarm = (time, work)
+            return state.sleep == .none || state.sleepEnd.map { $0 <= time } == true
+        }
+        if !wakesInTime { change { _ in } }
+    }
     func stop() { change { $0.isStopped = true } }
 
     func watch(_ descriptor: Int32, onReadable: @escaping @Sendable () -> Void, onEnd: @escaping @Sendable () -> Void) -> UInt64 {
@@ -160,12 +185,13 @@ private final class ExecutorLoop: Sendable {
                 let isOver = state.work.isEmpty && state.watches.isEmpty && state.isStopped
                 let isIdle = state.work.isEmpty && !isOver
                 state.sleep = !isIdle ? .none : state.watches.isEmpty ? .onSemaphore : .onDescriptors
+                state.sleepEnd = state.alarm?.time
                 return (state.work, state.watches, state.alarm?.time, isOver)
             }
             for item in work { item() }
             if isOver { return }
             if watches.isEmpty {
-                if work.isEmpty { wait(until: alarm) }
+                if work.isEmpty { semaphore.wait(until: alarm) }
                 continue
             }
             // After work there often is more of it at once; descriptors get their turn none the less.
@@ -174,12 +200,6 @@ private final class ExecutorLoop: Sendable {
             roundsWithoutLook = 0
             look(at: Array(watches), until: work.isEmpty ? alarm : .now)
         }
-    }
-
-    private func wait(until alarm: ContinuousClock.Instant?) {
-        guard let alarm else { return semaphore.wait() }
-        // Whoever signals after that lets the thread look once more than needed.
-        _ = semaphore.wait(timeout: .now() + .nanoseconds(Int(max(alarm - .now, .zero) / .nanoseconds(1))))
     }
 
     /// Handles what is readable, once.
