@@ -45,6 +45,14 @@ int clocal_zero(int descriptor, uint64_t offset, uint64_t length) {
     return TEMP_FAILURE_RETRY(fallocate(descriptor, FALLOC_FL_ZERO_RANGE | FALLOC_FL_KEEP_SIZE, (off_t)offset, (off_t)length));
 }
 
+int clocal_deallocate(int descriptor, uint64_t offset, uint64_t length) {
+    return TEMP_FAILURE_RETRY(fallocate(descriptor, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset, (off_t)length));
+}
+
+off_t clocal_seek(int descriptor, uint64_t offset, bool to_data) {
+    return lseek(descriptor, (off_t)offset, to_data ? SEEK_DATA : SEEK_HOLE);
+}
+
 int clocal_disable_copy_on_write(int descriptor) {
     int flags = 0;
     if (ioctl(descriptor, FS_IOC_GETFLAGS, &flags) < 0) return -1;

@@ -20,6 +20,10 @@ int clocal_lock(int descriptor);
 int clocal_allocate(int descriptor, uint64_t offset, uint64_t length);
 // Zeroes a range of a file or device, and keeps it allocated.
 int clocal_zero(int descriptor, uint64_t offset, uint64_t length);
+// Returns the space of a range of a file to the file system. The range reads as zeros afterward.
+int clocal_deallocate(int descriptor, uint64_t offset, uint64_t length);
+// Returns the start of the next data or hole at or after an offset. It fails with ENXIO if no data follows.
+off_t clocal_seek(int descriptor, uint64_t offset, bool to_data);
 int clocal_disable_copy_on_write(int descriptor);
 ssize_t clocal_write(int descriptor, const void *data, size_t length, uint64_t offset, bool is_durable);
 // Returns a nonblocking eventfd.
