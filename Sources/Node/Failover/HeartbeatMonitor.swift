@@ -65,12 +65,14 @@ actor HeartbeatMonitor: StorageHeartbeats {
         defer { active.remove(disk) }
         let isBackend = await context.engine.view?.state.backends?[disk] != nil
         var timeout = HeartbeatTimeout(usesKernelDisks: storage.usesKernelDisks, isBackend: isBackend)
-        while watched[disk] != nil {
+        while watched[disk] != nil, let state = await context.engine.view?.state {
             let start = BootClock.now
             await read(disk, timeout: timeout.current)
             let duration = BootClock.now - start
             timeout.noteRound(took: duration)
-            guard await pause(for: max(HeartbeatTiming.interval - duration, .milliseconds(10))) else { return }
+            let delay = HeartbeatSchedule.readDelay(
+                after: duration, at: WallTime(Date()), observations: (observations[disk] ?? [:]).values, in: state)
+            guard await pause(about: delay, tolerance: .milliseconds(2)) else { return }
         }
     }
 

@@ -112,7 +112,7 @@ public actor HeartbeatAgent {
             publishLeases()
             let duration = BootClock.now - start
             timeout.noteRound(took: duration)
-            guard await pause(for: max(HeartbeatTiming.interval - duration, .milliseconds(10))) else { return }
+            guard await pause(for: HeartbeatSchedule.writeDelay(after: duration, at: WallTime(Date()))) else { return }
         }
         await disks(for: disk).close(disk)
     }
