@@ -15,8 +15,8 @@ public final class ThreadExecutor: SerialExecutor {
 
     /// The same thread as an executor preference for a task.
     ///
-    /// Such a task runs its nonisolated code on this thread and resumes here, without a detour over Swift's shared threads. It must not call
-    /// an actor without a thread of its own, because this thread could then run the jobs of other tasks on that actor.
+    /// Such a task runs its nonisolated code on this thread and resumes here, without a detour over Swift's shared threads. If it calls
+    /// an actor without a thread of its own, this thread can also run the jobs of other tasks on that actor.
     public var tasks: any TaskExecutor { ThreadTaskExecutor(self) }
 
     /// - Parameter label: What the thread is called in top(1) and gdb(1); the first 15 bytes count.
