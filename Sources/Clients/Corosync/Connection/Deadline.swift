@@ -1,26 +1,27 @@
 import CCorosync
+import Executors
 import Synchronization
 
 /// Runs a call and gives up waiting for it when the time is over.
 ///
 /// The client libraries wait for Corosync without a limit. A call that hangs keeps the thread of its connection; it does not keep the
 /// caller. Its late result is dropped.
+///
+/// - Parameter thread: The thread of the connection. The call starts there, without a detour over Swift's shared threads.
 func withDeadline<Success: Sendable>(
-    _ call: String, _ limit: Duration, _ work: @escaping @Sendable (ContinuousClock.Instant) async throws(CorosyncError) -> Success
+    _ call: String, _ limit: Duration, on thread: ThreadExecutor? = nil,
+    _ work: @escaping @Sendable (ContinuousClock.Instant) async throws(CorosyncError) -> Success
 ) async throws(CorosyncError) -> Success {
     let answer = Answer<Success>()
     let deadline = ContinuousClock.now.advanced(by: limit)
     let result: Result<Success, CorosyncError> = await withTaskCancellationHandler {
         await withCheckedContinuation { continuation in
             answer.wait(continuation)
-            let worker = Task {
+            let worker = Task(executorPreference: thread?.tasks) {
                 do throws(CorosyncError) { answer.give(.success(try await work(deadline))) } catch { answer.give(.failure(error)) }
             }
-            let timer = Task {
-                // A little later than the work's own deadline, so that its better reason is the one that is told.
-                do { try await Task.sleep(until: deadline + .milliseconds(100), clock: .continuous) } catch { return }
-                answer.give(.failure(.noAnswer(call: call, after: limit)))
-            }
+            // A little later than the work's own deadline, so that its better reason is the one that is told.
+            let timer = SharedTimer(at: deadline + .milliseconds(100)) { answer.give(.failure(.noAnswer(call: call, after: limit))) }
             answer.whenGiven {
                 worker.cancel()
                 timer.cancel()

@@ -31,7 +31,7 @@ actor LibraryConnection<Handle: Sendable> {
     nonisolated func perform<Success: Sendable>(
         _ call: String, within limit: Duration, _ body: @escaping @Sendable (Handle) throws(CorosyncError) -> Success
     ) async throws(CorosyncError) -> Success {
-        try await withDeadline(call, limit) { deadline throws(CorosyncError) in
+        try await withDeadline(call, limit, on: executor) { deadline throws(CorosyncError) in
             try await self.attempt(call, limit: limit, until: deadline, body)
         }
     }

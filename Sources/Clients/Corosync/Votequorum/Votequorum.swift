@@ -57,7 +57,7 @@ public actor Votequorum {
         of node: CorosyncNodeID, within limit: Duration = .seconds(5)
     ) async throws(CorosyncError) -> VotequorumInfo {
         let call = "votequorum_getinfo"
-        return try await withDeadline(call, limit) { deadline throws(CorosyncError) in
+        return try await withDeadline(call, limit, on: executor) { deadline throws(CorosyncError) in
             try await self.readInfo(call, node, limit: limit, until: deadline)
         }
     }
@@ -66,7 +66,7 @@ public actor Votequorum {
     nonisolated func perform(
         _ call: String, within limit: Duration, _ body: @escaping @Sendable (votequorum_handle_t) -> cs_error_t
     ) async throws(CorosyncError) {
-        try await withDeadline(call, limit) { deadline throws(CorosyncError) in
+        try await withDeadline(call, limit, on: executor) { deadline throws(CorosyncError) in
             try await self.repeating(call, limit: limit, until: deadline, body)
         }
     }
