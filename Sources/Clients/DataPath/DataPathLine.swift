@@ -13,6 +13,9 @@ final class DataPathLine: Sendable {
     }
     private struct State {
         var received: [UInt8] = []
+        var buffer = [UInt8](repeating: 0, count: 256 << 10)
+        /// The frames that the executor's thread has to send, or is sending.
+        var queuedFrames = 0
         var lastNumber: UInt64 = 0
         var waiting: [UInt64: (continuation: CheckedContinuation<Outcome, Never>, end: ContinuousClock.Instant)] = [:]
         /// Cancelled before they were waited for.
@@ -21,6 +24,8 @@ final class DataPathLine: Sendable {
         var loss: String?
         var watch: DescriptorWatch?
     }
+    /// A larger frame would hold the lock for too long.
+    private static let largestDirectFrame = 16 << 10
     private let state = Mutex(State())
     private let executor = ThreadExecutor(label: "apus-datapath")
     private let descriptor: Int32
@@ -58,10 +63,11 @@ final class DataPathLine: Sendable {
                     if let loss = state.loss { return .lost(loss) }
                     if state.cancelledEarly.remove(number) != nil { return .cancelled }
                     state.waiting[number] = (continuation, .now + limit)
+                    setAlarm(state)
                     return nil
                 }
                 if let refusal { return continuation.resume(returning: refusal) }
-                executor.run { self.send(request, data, number) }
+                send(request, data, number)
             }
         } onCancel: {
             settle(number, .cancelled, orRemember: true)
@@ -77,10 +83,31 @@ final class DataPathLine: Sendable {
         waiting?.continuation.resume(returning: outcome)
     }
 
-    /// On the executor's thread, as all below.
+    /// Sends a small frame on the caller's thread if the socket accepts it without blocking. The executor's thread sends the rest, in order.
     private func send(_ request: DataPathRequest, _ data: [UInt8], _ number: UInt64) {
         guard let bytes = try? DataPathFrame.bytes(number, request, data: data) else { return lose("a message cannot be encoded") }
-        var sent = 0
+        state.withLock { state in
+            // The descriptor is closed only after the loss, which has also failed this request.
+            guard state.loss == nil else { return }
+            let isDirect = state.queuedFrames == 0 && bytes.count <= Self.largestDirectFrame
+            // The executor's thread meets an error again, and reports it.
+            let sent = isDirect ? max(Foundation.send(descriptor, bytes, bytes.count, Int32(MSG_NOSIGNAL | MSG_DONTWAIT)), 0) : 0
+            guard sent < bytes.count else { return }
+            state.queuedFrames += 1
+            executor.run { self.send(bytes, from: sent) }
+        }
+    }
+
+    private func setAlarm(_ state: State) {
+        guard let next = state.waiting.values.lazy.map(\.end).min() else { return }
+        executor.setAlarm(at: next) { [weak self] in self?.lookAtTheClock() }
+    }
+
+    /// On the executor's thread, as all below.
+    private func send(_ bytes: [UInt8], from start: Int) {
+        defer { state.withLock { $0.queuedFrames -= 1 } }
+        guard loss == nil else { return }
+        var sent = start
         while sent < bytes.count {
             let count = bytes.withUnsafeBytes {
                 Foundation.send(descriptor, $0.baseAddress.map { $0 + sent }, bytes.count - sent, Int32(MSG_NOSIGNAL))
@@ -89,27 +116,22 @@ final class DataPathLine: Sendable {
             guard count > 0 else { return lose("sending a message failed: \(String(cString: strerror(errno)))") }
             sent += count
         }
-        lookAtTheClock()
     }
 
     private func lookAtTheClock() {
         let now = ContinuousClock.now
-        let (late, next) = state.withLock { state in
-            (state.waiting.filter { $0.value.end <= now }.map(\.key), state.waiting.values.map(\.end).filter { $0 > now }.min())
-        }
+        let late = state.withLock { $0.waiting.filter { $0.value.end <= now }.map(\.key) }
         for number in late { settle(number, .late) }
-        guard let next else { return }
-        executor.setAlarm(at: next) { [weak self] in self?.lookAtTheClock() }
+        state.withLock { setAlarm($0) }
     }
 
     private func receive() {
         let hasEnded = state.withLock { state in
-            var buffer = [UInt8](repeating: 0, count: 256 << 10)
             while true {
-                let count = recv(descriptor, &buffer, buffer.count, Int32(MSG_DONTWAIT))
+                let count = state.buffer.withUnsafeMutableBytes { recv(descriptor, $0.baseAddress, $0.count, Int32(MSG_DONTWAIT)) }
                 guard count > 0 else { return count == 0 || errno != EAGAIN && errno != EINTR }
-                state.received += buffer[..<count]
-                if count < buffer.count { return false }
+                state.received += state.buffer[..<count]
+                if count < state.buffer.count { return false }
             }
         }
         do {
