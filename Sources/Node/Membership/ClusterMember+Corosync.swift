@@ -13,6 +13,8 @@ extension ClusterMember {
     private static let patience = Duration.seconds(30)
     /// How long Corosync may count otherwise than its file says. A node that just joined tells its votes a moment later.
     private static let countLimit = Duration.seconds(1)
+    /// How long the votes are counted every second after a change, and the interval of the counts after that.
+    private static let settledCountInterval = Duration.seconds(10)
     /// How long another node may take to tell that its Corosync has read the new file, and how long nothing is tried for one that had another
     /// reload and did not.
     private static let followLimit = (first: Duration.seconds(3), again: Duration.seconds(30))
@@ -23,7 +25,7 @@ extension ClusterMember {
         var version: UInt64 = 0
         var waitingSince: ContinuousClock.Instant?
         var miscountingSince: ContinuousClock.Instant?
-        var nextCount = ContinuousClock.now
+        var countedAt: ContinuousClock.Instant?
         /// When the next reload may be for the sake of a node that did not follow.
         var nextForOthers = ContinuousClock.now + followLimit.first
     }
@@ -116,6 +118,7 @@ extension ClusterMember {
             "reloading the Corosync configuration",
             metadata: ["version": "\(wanted.version)", "older on": "\(late.map(names).joined(separator: ", "))"])
         reload = Reload(nextForOthers: .now + (isForOthers ? Self.followLimit.again : Self.followLimit.first))
+        votesChangedAt = .now
         await countAnew(wanted)
         try await Task.sleep(for: .milliseconds(200))
         // The votes that another node told of meanwhile may have undone it.
@@ -139,14 +142,18 @@ extension ClusterMember {
 
     /// Whether Corosync runs with an older file, here or on another node, or counts otherwise than this one says.
     private func isDue(_ wanted: CorosyncConfiguration, _ reload: inout Reload) async throws -> Bool {
-        if try await runningVersion() < wanted.version { return true }
+        // ``tellRunningVersion(_:)`` has just asked Corosync, unless it is known to run this version.
+        if corosyncVersions.runningVersion(of: settings.node) != wanted.version, try await runningVersion() < wanted.version { return true }
         let late = corosyncVersions.waitingForReload(wanted.version, among: standing.ring)
         if !late.isEmpty, reload.nextForOthers <= .now { return true }
         // The votes of the witness are polled over the same connection, so it is not asked more often than it takes to tell.
-        guard reload.nextCount <= .now else {
+        let isSettled = reload.miscountingSince == nil && .now - votesChangedAt >= Self.settledCountInterval
+        if let countedAt = reload.countedAt, .now - countedAt < (isSettled ? Self.settledCountInterval : Self.countLimit) {
             return reload.miscountingSince.map { ContinuousClock.now - $0 >= Self.countLimit } ?? false
         }
-        reload.nextCount = .now + Self.countLimit
+        reload.countedAt = .now
+        // An administrator may have reloaded another file. The next turn acts on it.
+        corosyncVersions.runs(try await runningVersion(), settings.node)
         guard let difference = try await miscount(wanted) else {
             reload.miscountingSince = nil
             return false

@@ -31,10 +31,15 @@ extension ClusterMember {
         var isRingGone = false
     }
 
-    /// Called all the time.
-    func listenToCorosync() {
+    /// When the next echo is due, if the one in flight returns. A time in the past means that Corosync is late.
+    var nextEcho: ContinuousClock.Instant { echo.sentAt.map { $0 + echoInterval } ?? min(echo.dueAt, echo.provenAt + echoInterval) }
+
+    /// Called at each beat.
+    ///
+    /// - Parameter isRound: Whether the beat starts a round. Echoes that are at least as frequent as the rounds share their wakeups.
+    func listenToCorosync(isRound: Bool = false) {
         let now = ContinuousClock.now
-        if !standing.members.isEmpty, echo.sentAt == nil, now >= min(echo.dueAt, echo.provenAt + echoInterval) {
+        if !standing.members.isEmpty, echo.sentAt == nil, now >= nextEcho || isRound && echoInterval <= BeatSchedule.roundInterval {
             echo.number += 1
             echo.sentAt = now
             send(.echo(number: echo.number))

@@ -43,7 +43,7 @@ extension ClusterMember {
         }
         await withTaskGroup(of: Void.self) { tasks in
             tasks.addTask { for await _ in ended {} }
-            tasks.addTask { await self.awaitStall(of: group) }
+            tasks.addTask(executorPreference: executor.tasks) { await self.awaitStall(of: group) }
             // Whichever ends first ends the other: without both there is no membership.
             await tasks.next()
             tasks.cancelAll()
@@ -54,12 +54,11 @@ extension ClusterMember {
 
     /// Returns when Corosync takes no message any more.
     private func awaitStall(of group: ProcessGroup) async {
-        while !Task.isCancelled {
+        for await _ in turns(of: .stall) {
             if standing.isRingDecided, let since = group.stalledSince, ContinuousClock.now - since > .seconds(10) {
                 logger.warning("Corosync does not accept messages; rejoining the process group")
                 return
             }
-            await pause(about: .seconds(1))
         }
     }
 

@@ -21,7 +21,10 @@ extension ClusterMember {
     }
 
     func followLinks() async {
-        while !Task.isCancelled {
+        var nextCheck = ContinuousClock.now
+        for await _ in turns(of: .links) where .now >= nextCheck {
+            // Turns are not evenly spaced, so one that is slightly early counts.
+            nextCheck = .now + Self.linkInterval - BeatSchedule.shortInterval
             if areLinksOfInterest {
                 do throws(CorosyncError) {
                     // A node that is not in the ring is lost as a whole, or starting.
@@ -34,8 +37,6 @@ extension ClusterMember {
             } else if !hasSeveralLinks {
                 noted([])
             }
-            // Ends early when cancelled, which the loop's condition sees.
-            await pause(about: Self.linkInterval)
         }
     }
 

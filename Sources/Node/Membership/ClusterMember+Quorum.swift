@@ -33,7 +33,7 @@ extension ClusterMember {
     private func follow(_ votequorum: Votequorum) async {
         await withTaskGroup(of: Void.self) { tasks in
             tasks.addTask { await self.receive(from: votequorum) }
-            tasks.addTask { await self.castVotes(with: votequorum) }
+            tasks.addTask(executorPreference: executor.tasks) { await self.castVotes(with: votequorum) }
             await tasks.next()
             tasks.cancelAll()
             // Wakes the reader, which waits for an event.
@@ -43,6 +43,7 @@ extension ClusterMember {
 
     private func receive(from votequorum: Votequorum) async {
         for await event in votequorum.events {
+            votesChangedAt = .now
             switch event {
             case .ring(let ring, let nodes): newRing(ring, nodes)
             case .quorum(let isQuorate, let nodes): decided(isQuorate, nodes)

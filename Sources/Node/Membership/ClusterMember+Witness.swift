@@ -52,12 +52,11 @@ extension ClusterMember {
         opened(port)
         let work = witnessWork
         // Not the thread of the heartbeats, because encoding a large configuration takes long.
-        let thread = WitnessThread(label: "witness-config")
-        defer { withExtendedLifetime(thread) {} }
+        let thread = ThreadExecutor(label: "witness-config").tasks
         await withTaskGroup(of: Void.self) { tasks in
             tasks.addTask { await self.receive(from: port) }
             tasks.addTask(executorPreference: thread) { await self.carryOut(work, at: port) }
-            tasks.addTask { await self.awaitOther(than: witness) }
+            tasks.addTask(executorPreference: executor.tasks) { await self.awaitOther(than: witness) }
             await tasks.next()
             tasks.cancelAll()
             await port.close()
@@ -135,7 +134,8 @@ extension ClusterMember {
             // one knows that it may. The log counts by what it reads once it holds it.
             if !standing.log.isOpen, nextPeek <= .now {
                 nextPeek = .now + .seconds(2)
-                if let table = await witnessPort?.peek(known: knownIfSealed), table.version > votes.version { witnessPort?.newVotes(table) }
+                let table = await withTaskExecutorPreference(globalConcurrentExecutor) { await witnessPort?.peek(known: knownIfSealed) }
+                if let table, table.version > votes.version { witnessPort?.newVotes(table) }
             }
             if configuration.tokenTimeout != token {
                 token = configuration.tokenTimeout
@@ -174,7 +174,8 @@ extension ClusterMember {
     fileprivate func keepKey(after last: KeptKey?) async -> KeptKey {
         let key = configuration.corosyncKey
         do {
-            try await witnessPort?.follow(key)
+            // It syncs a file, which must not delay the log.
+            try await withTaskExecutorPreference(globalConcurrentExecutor) { try await witnessPort?.follow(key) }
             return KeptKey(key: key)
         } catch {
             if last?.problem == nil { logger.error("failed to store the witness key; retrying", metadata: ["reason": "\(error)"]) }

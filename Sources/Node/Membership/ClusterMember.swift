@@ -67,17 +67,19 @@ public actor ClusterMember {
     var witnessWork = Inbox<WitnessWork>()
     var wakeVoter = Inbox<Void>(keepsLast: true)
     /// Of the loops that follow what is known here.
-    enum Follower { case duties, corosync, witness }
+    enum Follower { case duties, corosync, witness, links, stall }
     private var turns: [Follower: Inbox<Void>] = [:]
     /// Something is known that was not when the followers had their last turn.
     private var hasNews = false
-    private var beats = 0
+    private var beats = BeatSchedule(now: .now)
 
     let map = ConfigurationMap()
     let control = CorosyncControl()
     var currentRing: RingID?
     /// While Corosync is there.
     var votequorum: Votequorum?
+    /// The time of votequorum's last event, or of the last reload by this node.
+    var votesChangedAt = ContinuousClock.now
     var witnessPort: WitnessPort?
     var echo = Echo()
     var peerLease: PeerLease
@@ -174,10 +176,10 @@ public actor ClusterMember {
             group.addTask { await self.followGroup() }
             group.addTask { await self.followQuorum() }
             group.addTask { await self.followWitness() }
-            group.addTask { await self.followCorosync() }
-            group.addTask { await self.followLinks() }
+            group.addTask(executorPreference: executor.tasks) { await self.followCorosync() }
+            group.addTask(executorPreference: executor.tasks) { await self.followLinks() }
             group.addTask { await self.beatUntilCancelled() }
-            group.addTask { await self.doDuties() }
+            group.addTask(executorPreference: executor.tasks) { await self.doDuties() }
             await group.waitForAll()
         }
         do { try await store.close() } catch { logger.error("failed to close the configuration store", metadata: ["reason": "\(error)"]) }
@@ -201,7 +203,7 @@ public actor ClusterMember {
     func provenAlive(until end: ContinuousClock.Instant) { view.withLock { $0.provenUntil = end } }
 
     func publish() {
-        hasNews = true
+        noteNews()
         standing.hasQuorum = RingQuorum.holds(votequorum: standing.isQuorate, ring: standing.ring, tables: log.tables)
         if standing.isRingDecided {
             quorumOutage.note(hasQuorum: standing.hasQuorum, at: MonotonicClock.now, minimum: configuration.tokenTimeout)
@@ -308,6 +310,7 @@ public actor ClusterMember {
 
     /// Tells the log, and does what it wants. There is no suspension in here: nothing comes between an event and its effects.
     func feed(_ event: ClusterRules.ReplicationInput) {
+        if case .delivered(let sender, _) = event, case .open(_, sender.node, _) = standing.log.phase { beats.leaderHeardAt = .now }
         let effects = log.handle(event, at: MonotonicClock.now)
         for effect in effects { perform(effect) }
         for case .persist(let changes, _) in effects { readAhead(changes) }
@@ -420,15 +423,24 @@ public actor ClusterMember {
         if holdsMessages || !standing.isRingDecided { feed(.heldUp) }
         feed(.tick)
         giveUpTheLate()
-        listenToCorosync()
-        beats += 1
-        let isHalfSecond = beats.isMultiple(of: 5)
+        let isHalfSecond = beats.beginRoundIfDue(at: .now)
+        listenToCorosync(isRound: isHalfSecond)
         if isHalfSecond { wakeVoter.put(()) }
         if isHalfSecond || hasNews {
             hasNews = false
             for inbox in turns.values { inbox.put(()) }
         }
-        executor.setAlarm(at: .now + .milliseconds(100)) { [weak self] in self?.assumeIsolated { $0.beat() } }
+        scheduleBeat(at: beats.next(after: .now, isAtRest: isAtRest, echoDue: nextEcho))
+    }
+
+    /// Whether the log is open and complete, and no request or message waits.
+    private var isAtRest: Bool {
+        guard case .open(_, _, behind: false) = standing.log.phase else { return false }
+        return standing.mayAct && standing.isRingDecided && !holdsMessages && !isAsked
+    }
+
+    private func scheduleBeat(at time: ContinuousClock.Instant) {
+        executor.setAlarm(at: time) { [weak self] in self?.assumeIsolated { $0.beat() } }
     }
 
     /// The turns of a loop: the first at once, then within a tenth of a second after something changed, and twice a second. Ends when the task
@@ -440,7 +452,10 @@ public actor ClusterMember {
         return inbox
     }
     /// For what changes without ``publish()``.
-    func noteNews() { hasNews = true }
+    func noteNews() {
+        hasNews = true
+        if let earlier = beats.noteChange(at: .now) { scheduleBeat(at: earlier) }
+    }
 
     private func persist(_ changes: [DurableChange], _ token: UInt64) {
         store.submit(changes) { result in

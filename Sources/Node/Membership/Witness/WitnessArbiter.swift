@@ -25,7 +25,6 @@ public actor WitnessArbiter {
     private var hasEnded = false
     // Heartbeats must not wait for a thread behind other work of the process.
     private let executor = ThreadExecutor(label: "apus-witness")
-    private let heartbeatThread = WitnessThread(label: "witness-beat")
     public nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
     private var machine: WitnessArbitration
@@ -78,7 +77,9 @@ public actor WitnessArbiter {
     /// that starts again takes over what it left.
     public func run() async {
         await withDiscardingTaskGroup { group in
-            group.addTask(executorPreference: heartbeatThread) { await self.operate() }
+            // The SCSI functions belong to no actor, so they would otherwise run on Swift's shared threads. A mass failover can occupy
+            // those for longer than the lease of the witness vote.
+            group.addTask(executorPreference: executor.tasks) { await self.operate() }
             group.addTask { await self.tickUntilCancelled() }
         }
         vote.withLock { $0 = nil }
@@ -295,7 +296,8 @@ public actor WitnessArbiter {
 
     private func open() async throws {
         await drop()
-        medium = try await openMedium()
+        // Opening calls other components, which must not delay the arbitration.
+        medium = try await withTaskExecutorPreference(ThreadExecutor(label: "witness-open").tasks) { try await openMedium() }
     }
 
     private func drop() async {
