@@ -43,7 +43,7 @@ package struct HypervisorMonitor: Sendable {
             if status != logged { log(status) }
             logged = status
             if isFailureRecorded != (status.problem != nil), await recordEvent(problem: status.problem) { isFailureRecorded.toggle() }
-        } while await pause(for: Self.checkInterval)
+        } while await pause(about: Self.checkInterval)
     }
 
     private func log(_ status: Hypervisor.Status) {

@@ -36,7 +36,7 @@ package final class EngineDelegate: MemberDelegate {
         var votes = VoteTable(version: 0, nodes: [:], witness: 0)
     }
     private let known = Mutex(Known())
-    private let waiters = Mutex<[Inbox<Void>]>([])
+    private let changes = Broadcast()
     /// Signaled when the partition, the nodes or the VMs have changed. The failover coordinator reads it.
     package let placementChanges = Inbox<Void>(keepsLast: true)
 
@@ -55,7 +55,7 @@ package final class EngineDelegate: MemberDelegate {
     /// Called for each change of the configuration: each is told only what concerns it.
     package func standingChanged(_ standing: MembershipStanding, _ state: ClusterState) {
         admission.follow(state, isCurrent: standing.isCurrent)
-        for waiter in waiters.withLock({ $0 }) { waiter.put(()) }
+        changes.signal()
         known.withLock { known in
             known.votes = state.votes
             let partition = PartitionFacts(standing)
@@ -76,13 +76,7 @@ package final class EngineDelegate: MemberDelegate {
     ///
     /// - Returns: Whether it became true before the timeout.
     package func wait(within timeout: Duration, until condition: @Sendable () async throws -> Bool) async throws -> Bool {
-        let changes = Inbox<Void>(keepsLast: true)
-        waiters.withLock { $0.append(changes) }
-        defer { waiters.withLock { $0.removeAll { $0 === changes } } }
-        if try await condition() { return true }
-        let timer = Task { if await pause(for: timeout) { changes.finish() } }
-        defer { timer.cancel() }
-        for await _ in changes where try await condition() { return true }
+        if try await changes.wait(within: timeout, until: { try await condition() }) { return true }
         try Task.checkCancellation()
         return false
     }

@@ -339,7 +339,7 @@ final class KernelDiskSession: ServingSession {
                         _ = self.state.withLock { $0.asked.remove(disk) }
                     }
                 }
-            } while await pause(for: .milliseconds(500))
+            } while await pause(about: .milliseconds(500))
         }
     }
 

@@ -25,7 +25,7 @@ actor PathRegistrar {
                 for (lun, registration) in transport.registrations where busy.insert(lun).inserted {
                     group.addTask { await self.extend(registration, at: lun) }
                 }
-            } while await pause(for: .milliseconds(500))
+            } while await pause(about: .milliseconds(500))
         }
     }
 

@@ -105,7 +105,7 @@ actor ProbeTraces {
             // A disk may be gone for good, and then there is no hurry.
             interval = left.isEmpty ? .seconds(1) : min(interval * 2, .seconds(10))
             // Ends early only when cancelled, and then the loop does.
-            await pause(for: interval)
+            await pause(about: interval)
         }
     }
 
