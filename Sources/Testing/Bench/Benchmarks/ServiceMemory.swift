@@ -5,8 +5,7 @@ import Lab
 import NodeClient
 
 extension Bench {
-    /// Resident memory of the node service that has defined twenty machines and answered for them a few times, and the time that it takes of a
-    /// processor when it is left alone.
+    /// The memory of the node service shortly after it has defined and listed twenty VMs, and its wakeups and CPU time at rest.
     func serviceMemory(_ benchmark: Benchmark) async throws -> [Row] {
         let client = try apus.client("n1")
         let service = ServiceUsage(node: try apus.lab.node("n1"))
@@ -18,21 +17,26 @@ extension Bench {
                 _ = try await client.createMachine(CreateMachineRequest(definition: definition))
                 names.append(definition.name)
             }
-            var samples: [Double] = []
+            var (resident, anonymous): ([Double], [Double]) = ([], [])
             for _ in 0..<runs {
                 guard try await client.machines().count(where: { names.contains($0.machine.name) }) == names.count else {
                     throw BenchError("Node n1 does not list all of its VMs.")
                 }
                 try await Task.sleep(for: .seconds(1))
-                samples.append(try service.residentMegabytes())
+                resident.append(try service.residentMegabytes())
+                anonymous.append(try service.anonymousMegabytes())
             }
-            progress("\(benchmark.rawValue)  \(apus.name): \(samples.map(shortNumber).joined(separator: ", ")) MB")
-            let shares = try await service.cpuPercentages(samples: runs)
-            progress("\(benchmark.rawValue)  at rest: \(shares.map(shortNumber).joined(separator: ", ")) % of a core")
+            progress("\(benchmark.rawValue)  anonymous: \(anonymous.map(shortNumber).joined(separator: ", ")) MB")
+            // The slower periodic checks run every five seconds.
+            let periods = try await service.activity(samples: runs, of: .seconds(5))
+            let wakeups = periods.map(\.wakeupsPerSecond)
+            progress("\(benchmark.rawValue)  at rest: \(wakeups.map(shortNumber).joined(separator: ", ")) wakeups/s")
             for name in names { try await client.deleteMachine(name) }
             return [
-                try Row(benchmark.rawValue, unit: "MB", ours: samples, peer: "limit", peers: [100], goal: .medianAtMost(100)),
-                try Row("apusd-at-rest", unit: "% of a core", ours: shares, peer: "limit", peers: [1], goal: .medianAtMost(1)),
+                try Row("apusd-wakeups", unit: "wakeups/s", ours: wakeups, peer: "limit", peers: [40], goal: .medianAtMost(40)),
+                try Row("apusd-anonymous-memory", unit: "MB", ours: anonymous, peer: "limit", peers: [30], goal: .medianAtMost(30)),
+                try Row(benchmark.rawValue, unit: "MB", ours: resident, peer: "limit", peers: [100]),
+                try Row("apusd-at-rest", unit: "% of a core", ours: periods.map(\.cpuPercentage), peer: "limit", peers: [1]),
             ]
         } catch {
             for name in names { try? await client.deleteMachine(name) }
@@ -45,16 +49,56 @@ extension Bench {
 struct ServiceUsage: Sendable {
     let node: LabNode
 
+    /// What the service did in one period.
+    struct Activity {
+        /// The percentage of one core.
+        var cpuPercentage: Double
+        /// The voluntary and involuntary context switches of all threads.
+        var wakeupsPerSecond: Double
+    }
+
     /// Measures the percentage of a core in consecutive periods of 10 seconds.
     func cpuPercentages(samples: Int) async throws -> [Double] {
-        var shares: [Double] = []
+        try await activity(samples: samples, of: .seconds(10)).map(\.cpuPercentage)
+    }
+
+    /// Measures consecutive periods.
+    func activity(samples: Int, of period: Duration) async throws -> [Activity] {
+        var periods: [Activity] = []
         for _ in 0..<samples {
-            let before = try processorTime()
-            let start = ContinuousClock.now
-            try await Task.sleep(for: .seconds(10))
-            shares.append((try processorTime() - before) / (ContinuousClock.now - start) * 100)
+            let (cpuBefore, start) = (try processorTime(), ContinuousClock.now)
+            var (last, switches) = (try contextSwitches(), 0.0)
+            // The counts of a thread disappear when it exits. A pool thread is idle for five seconds before, so these readings miss none.
+            for _ in 0..<5 {
+                try await Task.sleep(for: period / 5)
+                let current = try contextSwitches()
+                for (thread, count) in current { switches += count - last[thread, default: 0] }
+                last = current
+            }
+            let elapsed = ContinuousClock.now - start
+            let share = (try processorTime() - cpuBefore) / elapsed
+            periods.append(Activity(cpuPercentage: share * 100, wakeupsPerSecond: switches / (elapsed / .seconds(1))))
         }
-        return shares
+        return periods
+    }
+
+    /// The context switches of each thread, by thread ID.
+    private func contextSwitches() throws -> [String: Double] {
+        var counts: [String: Double] = [:]
+        for process in services() {
+            for thread in try FileManager.default.contentsOfDirectory(atPath: "/proc/\(process)/task") {
+                let values = statusValues(["voluntary_ctxt_switches", "nonvoluntary_ctxt_switches"], of: "\(process)/task/\(thread)")
+                if !values.isEmpty { counts[thread] = values.reduce(0, +) }
+            }
+        }
+        guard !counts.isEmpty else { throw BenchError("apusd is not running on node \(node.name).") }
+        return counts
+    }
+
+    /// The numbers in some fields of a status file (proc(5)); empty if the process or thread has exited.
+    private func statusValues(_ fields: [String], of task: String) -> [Double] {
+        (text("/proc/\(task)/status") ?? "").split(separator: "\n").filter { line in fields.contains { line.hasPrefix($0 + ":") } }
+            .compactMap { Double($0.filter(\.isNumber)) }
     }
 
     private func services() -> [Int32] { node.member.processes(named: "apusd") }
@@ -81,12 +125,13 @@ struct ServiceUsage: Sendable {
     }
 
     /// The current or peak resident memory of the node service, in units of a million bytes.
-    func residentMegabytes(isPeak: Bool = false) throws -> Double {
-        let processes = services()
-        let sizes = processes.compactMap { process -> Double? in
-            text("/proc/\(process)/status")?.split(separator: "\n").first { $0.hasPrefix(isPeak ? "VmHWM:" : "VmRSS:") }
-                .flatMap { Double($0.filter(\.isNumber)) }
-        }
+    func residentMegabytes(isPeak: Bool = false) throws -> Double { try megabytes(isPeak ? "VmHWM" : "VmRSS") }
+
+    /// The resident memory that no file backs: the heap, the stacks and relocated data.
+    func anonymousMegabytes() throws -> Double { try megabytes("RssAnon") }
+
+    private func megabytes(_ field: String) throws -> Double {
+        let sizes = services().flatMap { statusValues([field], of: "\($0)") }
         guard let kibibytes = sizes.max() else { throw BenchError("apusd is not running on node \(node.name).") }
         return kibibytes * 1_024 / 1e6
     }
