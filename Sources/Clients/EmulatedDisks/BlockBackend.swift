@@ -18,6 +18,15 @@ public protocol BlockBackend: AnyObject, Sendable {
 
     /// Releases the client. The emulation calls it once, on a separate thread, after all operations have completed.
     func close()
+
+    /// Creates a queue through which one event loop executes operations without a thread switch; nil if the backend has none.
+    ///
+    /// - Parameter event: An eventfd that the kernel signals for each completion. It must stay open while the queue is in use.
+    func makeQueue(signaling event: Int32) -> AIOQueue?
+}
+
+extension BlockBackend {
+    public func makeQueue(signaling event: Int32) -> AIOQueue? { nil }
 }
 
 /// The properties of a backend at the time it was opened.

@@ -6,7 +6,8 @@ import Synchronization
 public final class CompletionQueue<Element: Sendable>: Sendable {
     /// Becomes readable when an element arrives.
     public let descriptor: Int32
-    private let elements = Mutex<[Element]>([])
+    /// While `isSignaled` is set, the polling thread finds new elements without another write to the descriptor.
+    private let state = Mutex<(elements: [Element], isSignaled: Bool)>(([], false))
 
     public init() throws(EmulatedDiskError) {
         let event = clocal_event()
@@ -16,9 +17,9 @@ public final class CompletionQueue<Element: Sendable>: Sendable {
     deinit { close(descriptor) }
 
     public func post(_ element: Element) {
-        let isFirst = elements.withLock {
-            $0.append(element)
-            return $0.count == 1
+        let isFirst = state.withLock {
+            $0.elements.append(element)
+            return !exchange(&$0.isSignaled, with: true)
         }
         var one: UInt64 = 1
         // The write fails only if the counter is full, and then the descriptor is readable.
@@ -27,10 +28,16 @@ public final class CompletionQueue<Element: Sendable>: Sendable {
 
     /// Removes and returns all elements, in their order.
     ///
-    /// - Parameter isReadable: Whether the last poll reported the descriptor.
-    public func drain(isReadable: Bool) -> [Element] {
-        var count: UInt64 = 0
-        if isReadable { _ = read(descriptor, &count, 8) }
-        return elements.withLock { exchange(&$0, with: []) }
+    /// - Parameters:
+    ///   - isReadable: Whether the last poll reported the descriptor.
+    ///   - collect: Runs after the descriptor was read. The result includes the elements that it posts.
+    public func drain(isReadable: Bool, collect: () -> Void) -> [Element] {
+        if isReadable {
+            var count: UInt64 = 0
+            state.withLock { $0.isSignaled = true }
+            _ = read(descriptor, &count, 8)
+            collect()
+        }
+        return state.withLock { exchange(&$0, with: ([], false)).elements }
     }
 }

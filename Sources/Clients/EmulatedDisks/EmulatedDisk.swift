@@ -48,21 +48,26 @@ public final class EmulatedDisk: Sendable {
     /// Why the disk accepts no more commands; nil while it does.
     public var loss: String? { state.withLock { $0.isClosed } ? "the session was closed" : backend.loss }
 
+    /// See ``BlockBackend/makeQueue(signaling:)``.
+    public func makeQueue(signaling event: Int32) -> AIOQueue? { backend.makeQueue(signaling: event) }
+
     /// Starts a command.
     ///
     /// - Parameters:
     ///   - memory: The data to write, or the buffer for the reply. It must stay valid until the completion.
+    ///   - queue: The queue of this disk. The caller must drive it until the completion.
     ///   - completion: Called once, on any thread.
     /// - Returns: False after a ``loss``. The completion is then not called.
     public func execute(
-        _ block: [UInt8], on lun: LogicalUnitNumber, memory: UnsafeMutableRawBufferPointer?,
+        _ block: [UInt8], on lun: LogicalUnitNumber, memory: UnsafeMutableRawBufferPointer?, queue: AIOQueue? = nil,
         completion: @escaping @Sendable (Completion) -> Void
     ) -> Bool {
         guard let request = begin(memory, completion) else { return false }
         switch EmulatedCommand(block, on: lun, memory: request.memory, properties) {
         case .reply(let data): finish(request, data: data)
         case .reject(let reason): reject(request, reason)
-        case .submit(let operation, let end) where end <= byteCount.load(ordering: .relaxed): submit(operation, for: request)
+        case .submit(let operation, let end) where end <= byteCount.load(ordering: .relaxed):
+            if let queue { queue.add(operation) { [self] in finish(request, result: $0) } } else { submit(operation, for: request) }
         case .submit(let operation, let end):
             // Another client may have grown the disk.
             backend.submit(.refreshSize) { [self] result in

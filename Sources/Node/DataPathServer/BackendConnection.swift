@@ -19,6 +19,7 @@ final class BackendConnection: TargetConnection {
 
     private let events: CompletionQueue<Event>
     private var disk: EmulatedDisk?
+    private var queue: AIOQueue?
     private var login = LoginState.pending
     private var commands: [ObjectIdentifier: Pending] = [:]
     private var resets: [Int: (TaskManagementResponse?) -> Void] = [:]
@@ -33,7 +34,8 @@ final class BackendConnection: TargetConnection {
         }
     }
 
-    var interest: pollfd { pollfd(fd: events.descriptor, events: Int16(POLLIN), revents: 0) }
+    /// An eventfd is always writable, so POLLOUT requests an immediate ``exchange(_:)``.
+    var interest: pollfd { pollfd(fd: events.descriptor, events: Int16(POLLIN | (queue?.needsSubmit == true ? POLLOUT : 0)), revents: 0) }
     /// Reported only after the last completion, so that no write of this session can overtake one of the next.
     var loss: String? { commands.isEmpty && resets.isEmpty ? disk?.loss : nil }
     var isDrained: Bool { true }
@@ -47,9 +49,11 @@ final class BackendConnection: TargetConnection {
     }
 
     func exchange(_ ready: Int16) {
-        for event in events.drain(isReadable: ready != 0) {
+        // Completions can start further commands.
+        defer { queue?.submit() }
+        for event in events.drain(isReadable: ready & Int16(POLLIN) != 0, collect: { queue?.collect() }) {
             switch event {
-            case .opened(let opened): (disk, login) = (opened, .ready)
+            case .opened(let opened): (disk, queue, login) = (opened, opened.makeQueue(signaling: events.descriptor), .ready)
             case .failed(let reason): login = .failed(reason)
             case .command(let key, let completion):
                 guard let pending = commands.removeValue(forKey: key) else { continue }
@@ -77,7 +81,7 @@ final class BackendConnection: TargetConnection {
         _ direction: SessionCommand.DataDirection
     ) -> Bool {
         let key = ObjectIdentifier(command)
-        let isSent = disk?.execute(block, on: lun, memory: memory) { [events] in events.post(.command(key, $0)) } ?? false
+        let isSent = disk?.execute(block, on: lun, memory: memory, queue: queue) { [events] in events.post(.command(key, $0)) } ?? false
         if isSent { commands[key] = Pending(command: command) }
         return isSent
     }

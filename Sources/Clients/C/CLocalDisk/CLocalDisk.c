@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/aio_abi.h>
 #include <linux/fs.h>
 #include <linux/loop.h>
 #include <linux/magic.h>
@@ -11,6 +12,7 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
+#include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -90,3 +92,33 @@ int clocal_attach_loop(int file, uint32_t block_size, int *number) {
 }
 
 int clocal_resize_loop(int loop) { return ioctl(loop, LOOP_SET_CAPACITY, 0); }
+
+int clocal_aio_create(unsigned long *context) {
+    *context = 0;
+    return (int)syscall(SYS_io_setup, CLOCAL_AIO_DEPTH, context);
+}
+
+int clocal_aio_destroy(unsigned long context) { return (int)syscall(SYS_io_destroy, context); }
+
+int clocal_aio_submit(unsigned long context, int descriptor, int event, const struct clocal_aio_request *requests, int count) {
+    // The kernel copies the control blocks during the call.
+    struct iocb blocks[CLOCAL_AIO_DEPTH], *list[CLOCAL_AIO_DEPTH];
+    if (count > CLOCAL_AIO_DEPTH) count = CLOCAL_AIO_DEPTH;
+    for (int i = 0; i < count; i++) {
+        blocks[i] = (struct iocb){
+            .aio_data = requests[i].tag, .aio_lio_opcode = requests[i].is_write ? IOCB_CMD_PWRITE : IOCB_CMD_PREAD,
+            .aio_rw_flags = RWF_NOWAIT, .aio_fildes = (uint32_t)descriptor, .aio_buf = (uintptr_t)requests[i].data,
+            .aio_nbytes = requests[i].length, .aio_offset = (int64_t)requests[i].offset, .aio_flags = IOCB_FLAG_RESFD,
+            .aio_resfd = (uint32_t)event};
+        list[i] = &blocks[i];
+    }
+    return (int)syscall(SYS_io_submit, context, (long)count, list);
+}
+
+int clocal_aio_collect(unsigned long context, struct clocal_aio_result *results) {
+    struct io_event events[CLOCAL_AIO_DEPTH];
+    struct timespec no_wait = {0, 0};
+    int count = (int)TEMP_FAILURE_RETRY(syscall(SYS_io_getevents, context, 0L, (long)CLOCAL_AIO_DEPTH, events, &no_wait));
+    for (int i = 0; i < count; i++) results[i] = (struct clocal_aio_result){events[i].data, events[i].res};
+    return count;
+}

@@ -5,7 +5,7 @@ import Synchronization
 /// A backend on a local file or block device. It has no reservations, because only one node can access the disk.
 public final class LocalBackend: BlockBackend {
     public let properties: BlockProperties
-    private let file: LocalFile
+    let file: LocalFile
     /// Set without direct I/O. After a failed writeback, the page cache would drop data that the guest cannot send again.
     private let writesThrough: Bool
     private let workers = WorkerPool()
@@ -34,6 +34,9 @@ public final class LocalBackend: BlockBackend {
         workers.run { [self] in completion(perform(operation)) }
     }
 
+    /// Without direct I/O, AIO is synchronous. On a block device, `RWF_NOWAIT` also applies to the drivers, which differ in their support.
+    public func makeQueue(signaling event: Int32) -> AIOQueue? { writesThrough || file.isDevice ? nil : AIOQueue(self, signaling: event) }
+
     private func perform(_ operation: BackendOperation) -> BlockResult {
         let start = LocalDiskStore.dataOffset
         do throws(EmulatedDiskError) {
@@ -51,13 +54,15 @@ public final class LocalBackend: BlockBackend {
             case .readKeys, .readReservation, .reserve: return .unsupported
             }
             return .success
-        } catch {
-            if let directory = file.deviceDirectory, access(directory, F_OK) != 0 {
-                // The next session finds the device again by its label.
-                removal.withLock { $0 = "\(file.path) was disconnected" }
-                return .failure("\(file.path) was disconnected. Connect the disk again.")
-            }
-            return error.code == ENOSPC || error.code == EDQUOT ? .noSpace : .failure(error.description)
+        } catch { return result(of: error) }
+    }
+
+    func result(of error: EmulatedDiskError) -> BlockResult {
+        if let directory = file.deviceDirectory, access(directory, F_OK) != 0 {
+            // The next session finds the device again by its label.
+            removal.withLock { $0 = "\(file.path) was disconnected" }
+            return .failure("\(file.path) was disconnected. Connect the disk again.")
         }
+        return error.code == ENOSPC || error.code == EDQUOT ? .noSpace : .failure(error.description)
     }
 }

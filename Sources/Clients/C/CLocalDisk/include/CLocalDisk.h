@@ -33,4 +33,28 @@ int clocal_attach_loop(int file, uint32_t block_size, int *number);
 // Updates the size of a loop device from its file.
 int clocal_resize_loop(int loop);
 
+// Linux AIO. A context holds up to CLOCAL_AIO_DEPTH requests.
+#define CLOCAL_AIO_DEPTH 128
+
+struct clocal_aio_request {
+    uint64_t tag, offset;
+    const void *data;
+    size_t length;
+    bool is_write;
+};
+
+struct clocal_aio_result {
+    uint64_t tag;
+    // The number of bytes transferred, or a negative errno value.
+    int64_t status;
+};
+
+int clocal_aio_create(unsigned long *context);
+// Blocks until all requests have completed.
+int clocal_aio_destroy(unsigned long context);
+// Submits requests with RWF_NOWAIT, and returns how many the kernel accepted. Each completion signals the eventfd `event`.
+int clocal_aio_submit(unsigned long context, int descriptor, int event, const struct clocal_aio_request *requests, int count);
+// Returns the number of completed requests without waiting. `results` must have CLOCAL_AIO_DEPTH elements.
+int clocal_aio_collect(unsigned long context, struct clocal_aio_result *results);
+
 #endif
