@@ -15,6 +15,7 @@ final class DiskCopy {
     private let open: OpenExport
     private let noteChange: () -> Void
     private let client = DiskRequest.Client()
+    private let bufferOwner: BufferPool.Owner
     /// Connections that want it.
     private var userCount = 0
 
@@ -55,6 +56,7 @@ final class DiskCopy {
         self.target = target
         sourceUnit = unit(source)
         targetUnit = unit(target)
+        bufferOwner = sourceUnit.link.buffers.makeOwner()
         self.open = open
         self.noteChange = noteChange
         targetUnit.openCount += 1
@@ -164,7 +166,7 @@ final class DiskCopy {
         // Whatever is written there now comes back here.
         guard !writes.values.contains(where: { $0.overlaps(next) }) else { return }
         step = next
-        let memory = DiskMemory(byteCount: next.count)
+        let memory = DiskMemory(byteCount: next.count, for: bufferOwner)
         sourceUnit.submit(.read, of: client, source, at: next.lowerBound, count: next.count, memory: memory) { [self] error in
             if let error { return give(up: "the source disk cannot be read (\(error))") }
             targetUnit.submit(

@@ -71,15 +71,3 @@ final class DiskRequest {
     /// To be called once, also when nobody waits any more.
     func end(_ error: NBDError? = nil) { reply(error) }
 }
-
-/// Memory that a request and the commands for it share: the connection may have it longer than the machine waits.
-final class DiskMemory {
-    let bytes: UnsafeMutableRawBufferPointer
-    /// Large buffers are aligned to pages, so that direct I/O needs no copy.
-    init(byteCount: Int) { bytes = .allocate(byteCount: max(byteCount, 1), alignment: byteCount >= 64 << 10 ? 4_096 : 16) }
-    init(_ content: [UInt8]) {
-        bytes = .allocate(byteCount: content.count, alignment: 16)
-        bytes.copyBytes(from: content)
-    }
-    deinit { bytes.deallocate() }
-}

@@ -13,7 +13,7 @@ final class DiskUnit {
         case refused(String)
     }
     let disk: DiskID
-    fileprivate unowned let link: SessionLink
+    unowned let link: SessionLink
     private(set) var gate = Gate.held
     private(set) var facts: DataPathUnit?
     /// Machines' disks that are open.
@@ -269,6 +269,12 @@ final class DiskUnit {
         // Nothing of it can land any more, or only in a session that is over: then a reset comes before it is sent again.
         guard let answer else { return submit(request) }
         patience.noteAnswer(after: link.now - attempt.sentAt, isRepeated: request.wasLate)
+        let isSuccess = answer.status == .good || answer.status == .conditionMet || answer.sense?.key == .recoveredError
+        if case .read = request.work, isSuccess, answer.missingByteCount > 0 {
+            // The rest of the buffer still contains the data of an earlier request.
+            log("disk \(disk): a read of \(attempt.byteCount) bytes returned \(answer.missingByteCount) bytes too few")
+            return request.end(.failed)
+        }
         switch answer.status {
         case .good, .conditionMet: finish(request, attempt.byteCount)
         case .reservationConflict:

@@ -28,6 +28,7 @@ final class MachineConnection {
     private var copy: DiskCopy?
     private var client: DiskRequest.Client?
 
+    private let bufferOwner: BufferPool.Owner
     private let input = DiskMemory(byteCount: 256 << 10)
     private var inputStart = 0
     private var inputEnd = 0
@@ -44,6 +45,7 @@ final class MachineConnection {
         self.folder = folder
         self.link = link
         self.exports = exports
+        bufferOwner = link.buffers.makeOwner()
         socket.write(NBDHandshake.greeting)
     }
     /// Whoever ends it calls ``SessionLink/dropAbandoned()`` then.
@@ -177,7 +179,7 @@ final class MachineConnection {
         case .write:
             guard request.length <= NBDHandshake.largestRequest else { return leave("a write of \(request.length) bytes is too large") }
             // Its data comes in any case.
-            let memory = DiskMemory(byteCount: Int(request.length))
+            let memory = DiskMemory(byteCount: Int(request.length), for: bufferOwner)
             let there = min(unread.count, Int(request.length))
             memory.bytes.copyMemory(from: UnsafeRawBufferPointer(rebasing: unread[..<there]))
             inputStart += there
@@ -217,7 +219,7 @@ final class MachineConnection {
         guard let client, let unit else { return }
         begin(request)
         guard request.length > 0 else { return answer(request, nil) }
-        let memory = DiskMemory(byteCount: Int(request.length))
+        let memory = DiskMemory(byteCount: Int(request.length), for: bufferOwner)
         unit.submit(.read, of: client, export, at: request.offset, count: Int(request.length), memory: memory) { [weak self] error in
             guard let self else { return }
             if let error { return fail(request, error) }

@@ -17,6 +17,7 @@ final class SessionLink {
     private(set) var problem: String?
     private(set) var units: [DiskID: DiskUnit] = [:]
     let serviceWrites = ServiceWrites()
+    let buffers = BufferPool()
     /// What zeros are written from.
     let zeros: DiskMemory
     /// Told to the node service soon.
@@ -47,8 +48,7 @@ final class SessionLink {
         self.clock = clock
         self.connect = connect
         (loginBegan, nextLogin) = (clock(), clock())
-        zeros = DiskMemory(byteCount: 1 << 20)
-        zeros.bytes.initializeMemory(as: UInt8.self, repeating: 0)
+        zeros = DiskMemory(byteCount: 1 << 20, for: buffers.makeOwner())
     }
 
     var now: ContinuousClock.Instant { clock() }
@@ -118,6 +118,7 @@ final class SessionLink {
         }
         sendResets()
         passLateResets(at: now)
+        buffers.trim(at: now)
         for unit in units.values { if let due = unit.look(at: now) { next = min(next, due) } }
         return next
     }

@@ -27,6 +27,7 @@ final class MemoryTarget {
         var answers: [Duration] = [.zero]
         var status = SCSIStatus.good
         var sense: SCSISense?
+        var missingByteCount = 0
 
         static func after(_ time: Duration) -> Fate { Fate(lands: time, answers: [time]) }
         static let never = Fate(lands: nil, answers: [])
@@ -119,7 +120,7 @@ final class MemoryTarget {
                 // A second answer to the same command is sent all the same.
                 guard command.isUnderWay || fate.answers.count > 1 else { return }
                 command.isUnderWay = false
-                connection.answer(session, .init(status: fate.status, sense: fate.sense))
+                connection.answer(session, .init(status: fate.status, sense: fate.sense, missingByteCount: fate.missingByteCount))
                 for waiting in waitingAborts where waiting.command === command { waiting.done() }
                 waitingAborts.removeAll { $0.command === command }
             }
