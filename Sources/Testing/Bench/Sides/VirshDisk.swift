@@ -45,10 +45,11 @@ struct VirshDisk: Sendable {
         }
         let isFile = lab.description.storage == .local
         element = """
-            <disk type='\(isFile ? "file" : "network")' device='disk'>
+            <disk type='\(isFile ? "file" : "network")' device='disk' model='virtio-non-transitional'>
               <driver name='qemu' type='raw' cache='none'\(isFile ? " io='native'" : "")/>
               \(source)
               <target dev='vda' bus='virtio'/>
+              <address type='pci' bus='1' slot='8'/>
             </disk>
             """
     }

@@ -175,12 +175,14 @@ struct VirshSide: Side {
         }
     }
 
-    /// The machine that Apus would build of the same shape, in libvirt's words.
-    private func domain(_ shape: GuestShape) -> String {
-        """
+    /// The domain with the virtual hardware that Apus builds for the same guest. `Bench/differences.md` lists what remains different.
+    private func domain(_ shape: GuestShape) throws -> String {
+        let devices = try String(contentsOfFile: lab.tools.scripts + "/../Bench/libvirt-devices.xml", encoding: .utf8)
+        return """
         <domain type='\(hypervisor.domainType)'>
           <name>\(GuestShape.name)</name>
-          <memory unit='MiB'>\(shape.memoryMiB)</memory>
+          <genid/>
+          <memory unit='MiB' dumpCore='off'>\(shape.memoryMiB)</memory>
           <vcpu>\(shape.queues)</vcpu>
           <os>
             <type arch='x86_64' machine='\(GuestShape.machineType)'>hvm</type>
@@ -188,22 +190,24 @@ struct VirshSide: Side {
             \(shape.echoKernel == nil ? "<initrd>\(guest.initrd)</initrd>" : "")
             <cmdline>\(LabGuest.commandLine(options: shape.options))</cmdline>
           </os>
-          <features><acpi/>\(hypervisor.features)</features>
-          <cpu mode='custom' match='exact' check='none'><model fallback='forbid'>\(GuestShape.cpuModel)</model></cpu>
+          <features><acpi/><smm state='off'/><vmport state='off'/>\(hypervisor.features)</features>
+          <cpu mode='custom' match='exact' check='none'>
+            <model fallback='forbid'>\(GuestShape.cpuModel)</model>
+            <topology sockets='1' cores='\(shape.queues)' threads='1'/>
+          </cpu>
           <devices>
             <emulator>\(hypervisor.emulator)</emulator>
             \(disk.element)
             <interface type='bridge'>
               <mac address='\(GuestShape.mac)'/>
               <source bridge='br0'/>
-              <model type='virtio'/>
+              <model type='virtio-non-transitional'/>
               \(shape.queues > 1 ? "<driver queues='\(shape.queues)'/>" : "")
               <rom enabled='no'/>
+              <address type='pci' bus='1' slot='1'/>
             </interface>
             <serial type='file'><source path='/run/apus/serial.log'/></serial>
-            <rng model='virtio'><backend model='builtin'/></rng>
-            <memballoon model='none'/>
-            <controller type='usb' model='none'/>
+            \(devices)
           </devices>
         </domain>
         """
