@@ -1,9 +1,9 @@
 #!/bin/bash
 # bench.sh [apus] [libvirt] - compares Apus with libvirt under nested KVM, with vhost-net and kernel disks, and prints rows for Bench/README.md.
 #
-# Uses the running hosts of `kvm.sh cluster`, on which no other VM should run. Both sides boot the same guest, one after the other, on the same
-# extent of the same LUN. With an argument it measures only that side and keeps the other side's last results. RUNS is the number of load
-# measurements (default: 3), MIGRATIONS that of live migrations (default: 2). Needs root.
+# Uses the running hosts of `kvm.sh cluster`, on which no other VM should run. In each of RUNS runs (default: 3), the sides boot the same guest in
+# random order, on the same extent of the same LUN. Both measure its load, and in the first MIGRATIONS runs (default: 2) also a live migration.
+# apusd and libvirtd run all the time. With an argument it measures only that side and keeps the other side's last results. Needs root.
 # STORAGE=local compares the volume of `single.sh --bench` with a preallocated raw file on the same file system.
 # shellcheck source=Lab/hosts/kvm-common.sh
 . "$(dirname "$(realpath "$0")")/kvm-common.sh"
@@ -16,34 +16,31 @@ if [ "$storage" = local ]; then nodes=(n1) migrations=0 volume=local disk_type=f
 
 # measure_load SIDE - appends the guest's network and disk rates to the files SIDE.NAME.
 measure_load() {
-  local run json name
-  for run in $(seq "$runs"); do
-    json=$(at_client timeout 600 "$client" load "$(address_of $number)" --seconds 2) || die "$1: the load measurement failed"
-    echo "$1, load $run/$runs: $json"
-    for name in receiveMbit sendMbit requests read1 read32 write1 write32 readMB writeMB; do field $name <<<"$json" >>"$results/$1.$name"; done
-  done
+  local json name
+  # The first requests of a boot also pay for translating the code.
+  at_client timeout 600 "$client" load "$(address_of $number)" --seconds 0.5 >/dev/null || die "$1: the warm-up failed"
+  json=$(at_client timeout 600 "$client" load "$(address_of $number)" --seconds 2) || die "$1: the load measurement failed"
+  echo "$1, load: $json"
+  for name in receiveMbit sendMbit requests read1 read32 write1 write32 readMB writeMB; do field $name <<<"$json" >>"$results/$1.$name"; done
 }
 
-# measure_migrations SIDE SOURCE - migrates the guest back and forth with the function migrate_SIDE.
-measure_migrations() {
-  local source=$2 run start milliseconds probe=$results/probes/probe-7.json
-  for run in $(seq "$migrations"); do
-    start_probes "$results/probes" $number 7
-    sleep 3
-    start=$(date +%s%N)
-    "migrate_$1" "$source" "$(other "$source")" || die "$1: the migration failed"
-    milliseconds=$((($(date +%s%N) - start) / 1000000))
-    sleep 5
-    stop_probes
-    echo "$1, migration $run/$migrations: $milliseconds ms, $(cat "$probe")"
-    awk "BEGIN { print $milliseconds / 1000 }" >>"$results/$1.seconds"
-    field gapMaxMs <"$probe" >>"$results/$1.gap"
-    field lost <"$probe" >>"$results/$1.lost"
-    source=$(other "$source")
-  done
+# measure_migration SIDE - migrates the guest from n1 to n2 with the function migrate_SIDE.
+measure_migration() {
+  local start milliseconds probe=$results/probes/probe-7.json
+  start_probes "$results/probes" $number 7
+  sleep 3
+  start=$(date +%s%N)
+  "migrate_$1" || die "$1: the migration failed"
+  milliseconds=$((($(date +%s%N) - start) / 1000000))
+  sleep 5
+  stop_probes
+  echo "$1, migration: $milliseconds ms, $(cat "$probe")"
+  awk "BEGIN { print $milliseconds / 1000 }" >>"$results/$1.seconds"
+  field gapMaxMs <"$probe" >>"$results/$1.gap"
+  field lost <"$probe" >>"$results/$1.lost"
 }
-migrate_apus() { on "$1" 600 "apus vm migrate bench --to $2"; }
-migrate_libvirt() { on "$1" 600 "virsh -q migrate --live --tls bench qemu+tcp://$2/system --migrateuri tcp://10.90.0.${2#n}"; }
+migrate_apus() { on n1 600 "apus vm migrate bench --to n2"; }
+migrate_libvirt() { on n1 600 "virsh -q migrate --live --tls bench qemu+tcp://n2/system --migrateuri tcp://10.90.0.2"; }
 
 # create_vm - creates the VM unless it exists. It also reserves the extent that libvirt's guest uses.
 create_vm() {
@@ -60,32 +57,38 @@ disks: [{ name: root, size: 64 MiB }]
 networks: [{ name: lan, bridge: br0, mac: "$(mac_of $number)" }]
 YAML
   on n1 300 "apus vm show bench >/dev/null 2>&1 || apus vm create /srv/share/bench.yaml --volume $volume" || die "cannot create the VM"
+  [ "$(vm_field bench state)" = stopped ] || on n1 300 "apus vm stop bench --force" || die "cannot stop the VM"
 }
 
+# measure_apus RUN
 measure_apus() {
-  local host
-  start_vm bench $number
-  host=$(owner bench)
-  expect_kvm "$host" "$(vm_field bench processID "$host")" 1
+  connect_client $number
+  on n1 300 "apus vm start bench --on n1" || die "the VM does not start"
+  eventually 400 "the VM answers the client" answers $number
+  expect_kvm n1 "$(vm_field bench processID)" 1
   measure_load apus
-  measure_migrations apus "$host"
+  [ "$1" -gt "$migrations" ] || measure_migration apus
   on n1 300 "apus vm stop bench --force" || die "cannot stop the VM"
 }
 
-start_libvirt() {
-  local host offset
-  [ "$(vm_field bench state)" = stopped ] || on n1 300 "apus vm stop bench --force" || die "cannot stop the VM"
+# map_disk HOST - gives libvirt a disk. Apus maps a thick disk in the same way: linearly onto the multipath device of data1.
+map_disk() {
+  local offset
+  if [ "$storage" = local ]; then on "$1" 120 "fallocate -l 64M $raw_file"; return; fi
   offset=$(vm_field bench byteOffset) || die "cannot find the VM's disk"
+  on "$1" 120 "dmsetup create libvirt-bench \
+    --table \"0 131072 linear \$(realpath /dev/disk/by-id/dm-uuid-mpath-360014050000000200004000800000000) $((offset / 512))\""
+}
+# unmap_disk HOST - also succeeds if the host has no such disk.
+unmap_disk() { on "$1" 200 "rm -f $raw_file; [ ! -e /dev/mapper/libvirt-bench ] || dmsetup remove --retry libvirt-bench"; }
+
+start_libvirt() {
+  local host
   openssl req -x509 -newkey rsa:2048 -nodes -days 30 -subj /CN=bench -keyout "$share/ca-key.pem" -out "$share/ca-cert.pem" 2>/dev/null
   cp "$here/../../Bench/libvirt-node.sh" "$share/"
   for host in "${nodes[@]}"; do
-    # Apus maps a thick disk in the same way: linearly onto the multipath device of data1.
-    on "$host" 120 "set -e
-      if [ $storage = local ]; then fallocate -l 64M $raw_file; else
-        dmsetup create libvirt-bench --table \"0 131072 linear \$(realpath /dev/disk/by-id/dm-uuid-mpath-360014050000000200004000800000000) $((offset / 512))\"
-      fi
-      systemd-run --quiet --collect --unit apus-bench-libvirt --slice apusvm.slice -p PrivateMounts=yes \
-        /srv/share/libvirt-node.sh 10.90.0.${host#n} /srv/share" \
+    on "$host" 120 "systemd-run --quiet --collect --unit apus-bench-libvirt --slice apusvm.slice -p PrivateMounts=yes \
+      /srv/share/libvirt-node.sh 10.90.0.${host#n} /srv/share" \
       || die "cannot start libvirtd on $host"
   done
   for host in "${nodes[@]}"; do eventually 400 "libvirtd on $host" on "$host" 300 "virsh -q domcapabilities --machine q35 --virttype kvm >/dev/null"; done
@@ -94,18 +97,18 @@ start_libvirt() {
 stop_libvirt() {
   local host
   for host in "${nodes[@]}"; do
-    on "$host" 200 "systemctl stop apus-bench-libvirt machine-qemu*.scope 2>/dev/null; rm -rf /run/libvirt $raw_file
-      [ ! -e /dev/mapper/libvirt-bench ] || dmsetup remove --retry libvirt-bench" || echo "cannot clean up after libvirt on $host" >&2
+    on "$host" 200 "systemctl stop apus-bench-libvirt machine-qemu*.scope 2>/dev/null; rm -rf /run/libvirt" && unmap_disk "$host" ||
+      echo "cannot clean up after libvirt on $host" >&2
   done
 }
 
-measure_libvirt() {
-  trap 'clean_up; stop_libvirt' EXIT
-  start_libvirt
+# write_domain - the domain has the virtual hardware that Apus builds. Bench/differences.md lists what remains different.
+write_domain() {
   cat >"$share/bench.xml" <<XML
 <domain type='kvm'>
   <name>bench</name>
-  <memory unit='MiB'>256</memory>
+  <genid/>
+  <memory unit='MiB' dumpCore='off'>256</memory>
   <vcpu>1</vcpu>
   <os>
     <type arch='x86_64' machine='pc-q35-7.2'>hvm</type>
@@ -113,36 +116,46 @@ measure_libvirt() {
     <initrd>/srv/share/initrd.zst</initrd>
     <cmdline>$command_line</cmdline>
   </os>
-  <features><acpi/></features>
+  <features><acpi/><smm state='off'/><vmport state='off'/></features>
   <cpu mode='custom' match='exact' check='none'><model fallback='forbid'>Nehalem</model></cpu>
   <devices>
-    <disk type='$disk_type' device='disk'>
+    <disk type='$disk_type' device='disk' model='virtio-non-transitional'>
       <driver name='qemu' type='raw' cache='none' io='native'/>
       <source $disk_source/>
       <target dev='vda' bus='virtio'/>
+      <address type='pci' bus='1' slot='8'/>
     </disk>
     <interface type='bridge'>
       <mac address='$(mac_of $number)'/>
       <source bridge='br0'/>
-      <model type='virtio'/>
+      <model type='virtio-non-transitional'/>
       <rom enabled='no'/>
+      <address type='pci' bus='1' slot='1'/>
     </interface>
     <serial type='file'><source path='/run/libvirt/serial.log'/></serial>
-    <rng model='virtio'><backend model='builtin'/></rng>
-    <controller type='usb' model='none'/>
+    $(cat "$here/../../Bench/libvirt-devices.xml")
   </devices>
 </domain>
 XML
+}
+
+# measure_libvirt RUN
+measure_libvirt() {
+  local host pid
+  for host in "${nodes[@]}"; do map_disk "$host" || die "cannot create libvirt's disk on $host"; done
   connect_client $number
   on n1 300 "virsh -q create /srv/share/bench.xml" || die "libvirt does not start the guest"
   eventually 400 "libvirt's guest answers the client" answers $number
-  expect_kvm n1 "$(on n1 60 "cat /run/libvirt/qemu/bench.pid")" 1
-  # The guest gets the same CPU share as that of Apus.
-  on n1 60 "cat /run/libvirt/qemu/bench.pid >/sys/fs/cgroup/apusvm.slice/apus-bench-libvirt.service/cgroup.procs" || die "cannot move QEMU to apusvm.slice"
+  pid=$(on n1 60 "cat /run/libvirt/qemu/bench.pid") || die "cannot find libvirt's QEMU"
+  expect_kvm n1 "$pid" 1
+  # The guest gets the same CPU share as that of Apus. Before Linux 6.4, the worker of vhost-net does not follow its process.
+  on n1 60 "for pid in $pid \$(pgrep -x vhost-$pid); do
+    echo \$pid >/sys/fs/cgroup/apusvm.slice/apus-bench-libvirt.service/cgroup.procs || exit; done" || die "cannot move QEMU to apusvm.slice"
   measure_load libvirt
-  measure_migrations libvirt n1
-  trap clean_up EXIT
-  stop_libvirt
+  host=n1
+  if [ "$1" -le "$migrations" ]; then measure_migration libvirt; host=n2; fi
+  on $host 300 "virsh -q destroy bench" || die "libvirt does not stop the guest"
+  for host in "${nodes[@]}"; do unmap_disk "$host" || die "cannot remove libvirt's disk on $host"; done
 }
 
 # spread FILE - prints the minimum, median and maximum of the numbers in a file.
@@ -163,13 +176,17 @@ sides=("$@")
 [ $# != 0 ] || sides=(apus libvirt)
 for side in "${sides[@]}"; do [[ $side =~ ^(apus|libvirt)$ ]] || { sed -n 2,7p "$0" >&2; exit 64; }; done
 [ -x "$client" ] || { echo "Lab/hosts/bench.sh: there is no KVM cluster; start one with \`Lab/hosts/kvm.sh cluster\`" >&2; exit 1; }
-trap clean_up EXIT
+trap 'clean_up; stop_libvirt' EXIT
 mkdir -p "$results"
 create_vm
-for side in "${sides[@]}"; do
-  step "$side"
-  rm -f "$results/$side".*
-  "measure_$side"
+write_domain
+start_libvirt
+for side in "${sides[@]}"; do rm -f "$results/$side".*; done
+for run in $(seq "$runs"); do
+  for side in $(shuf -e "${sides[@]}"); do
+    step "$side, run $run of $runs"
+    "measure_$side" "$run"
+  done
 done
 step "done"
 if [ "$storage" = local ]; then
