@@ -179,37 +179,37 @@ struct VirshSide: Side {
     private func domain(_ shape: GuestShape) throws -> String {
         let devices = try String(contentsOfFile: lab.tools.scripts + "/../Bench/libvirt-devices.xml", encoding: .utf8)
         return """
-        <domain type='\(hypervisor.domainType)'>
-          <name>\(GuestShape.name)</name>
-          <genid/>
-          <memory unit='MiB' dumpCore='off'>\(shape.memoryMiB)</memory>
-          <vcpu>\(shape.queues)</vcpu>
-          <os>
-            <type arch='x86_64' machine='\(GuestShape.machineType)'>hvm</type>
-            <kernel>\(shape.echoKernel ?? guest.kernel)</kernel>
-            \(shape.echoKernel == nil ? "<initrd>\(guest.initrd)</initrd>" : "")
-            <cmdline>\(LabGuest.commandLine(options: shape.options))</cmdline>
-          </os>
-          <features><acpi/><smm state='off'/><vmport state='off'/>\(hypervisor.features)</features>
-          <cpu mode='custom' match='exact' check='none'>
-            <model fallback='forbid'>\(GuestShape.cpuModel)</model>
-            <topology sockets='1' cores='\(shape.queues)' threads='1'/>
-          </cpu>
-          <devices>
-            <emulator>\(hypervisor.emulator)</emulator>
-            \(disk.element)
-            <interface type='bridge'>
-              <mac address='\(GuestShape.mac)'/>
-              <source bridge='br0'/>
-              <model type='virtio-non-transitional'/>
-              \(shape.queues > 1 ? "<driver queues='\(shape.queues)'/>" : "")
-              <rom enabled='no'/>
-              <address type='pci' bus='1' slot='1'/>
-            </interface>
-            <serial type='file'><source path='/run/apus/serial.log'/></serial>
-            \(devices)
-          </devices>
-        </domain>
-        """
+            <domain type='\(hypervisor.domainType)'>
+              <name>\(GuestShape.name)</name>
+              <genid/>
+              <memory unit='MiB' dumpCore='off'>\(shape.memoryMiB)</memory>
+              <vcpu>\(shape.queues)</vcpu>
+              <os>
+                <type arch='x86_64' machine='\(GuestShape.machineType)'>hvm</type>
+                <kernel>\(shape.echoKernel ?? guest.kernel)</kernel>
+                \(shape.echoKernel == nil ? "<initrd>\(guest.initrd)</initrd>" : "")
+                <cmdline>\(LabGuest.commandLine(options: shape.options))</cmdline>
+              </os>
+              <features><acpi/><smm state='off'/><vmport state='off'/>\(hypervisor.features)</features>
+              <cpu mode='custom' match='exact' check='none'>
+                <model fallback='forbid'>\(GuestShape.cpuModel)</model>
+                <topology sockets='1' cores='\(shape.queues)' threads='1'/>
+              </cpu>
+              <devices>
+                <emulator>\(hypervisor.emulator)</emulator>
+                \(disk.element)
+                <interface type='bridge'>
+                  <mac address='\(GuestShape.mac)'/>
+                  <source bridge='br0'/>
+                  <model type='virtio-non-transitional'/>
+                  \(shape.queues > 1 ? "<driver queues='\(shape.queues)'/>" : "")
+                  <rom enabled='no'/>
+                  <address type='pci' bus='1' slot='1'/>
+                </interface>
+                <serial type='file'><source path='/run/apus/serial.log'/></serial>
+                \(devices)
+              </devices>
+            </domain>
+            """
     }
 }
