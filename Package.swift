@@ -436,7 +436,7 @@ let package = Package(
         program("Tests/CephProbe", ["Ceph", "ClusterModel", "EmulatedDisks", "ReservationRules", "SCSI"]),
         tests("CephTests", ["CCeph", "Ceph", "ClusterModel", "ReservationRules"]),
         tests("KernelDisksTests", ["ClusterModel", "KernelDisks", "SCSI", "SharedDisks"]),
-        tests("QEMUTests", ["ClusterAPI", "ClusterModel", "QEMU", "QMP", "UnixSockets", "VMProcess", subprocess]),
+        tests("QEMUTests", ["ClusterAPI", "ClusterModel", "QEMU", "QMP", "SeededRandom", "UnixSockets", "VMProcess", subprocess]),
         tests("SwitchoverFramesTests", ["SwitchoverFrames", subprocess]),
         tests(
             "SharedDisksTests",

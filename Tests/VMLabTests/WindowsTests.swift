@@ -56,10 +56,8 @@ struct WindowsTests {
         #expect(measured.count == 64 && measured.contains { $0 != "0" })
         #expect(try await machine.run(Self.defineSpace, on: n1).hasPrefix("80020000001300000000"))
 
-        for node in [n2, n1, n2] {
-            let record = try await machine.record(of: machine.start(to: node), on: node == n1 ? n2 : n1)
-            #expect(record.outcome == .completed, "\(record.message)")
-            _ = try await machine.settle()
+        for (round, node) in [n2, n1, n2].enumerated() {
+            try await migrate(machine, to: node, isVolumeStale: round == 2)
             #expect(try await machine.run("cat /sys/class/tpm/tpm0/pcr-sha256/7", on: node) == measured)
             #expect(try await machine.run(Self.readSpace, on: node).hasPrefix("80010000003e00000000"))
         }
@@ -72,6 +70,8 @@ struct WindowsTests {
         // What it was told just before the end counts, too.
         let second = Self.defineSpace.replacing("\\x50\\x00\\x01", with: "\\x50\\x00\\x02")
         #expect(try await machine.run(second, on: n2).hasPrefix("80020000001300000000"))
+        // A node that fails during a migration can leave the header's entry for a volatile state that is incomplete.
+        try await withTPMState(of: machine, at: 24) { try $0.write(contentsOf: [0, 0, 1, 0, 0, 0x20, 0, 0, 0, 0x20, 0, 0] as [UInt8]) }
         try await stage.node(n2).powerOff()
         let isElsewhere = try await eventually(within: 90) {
             let status = await machine.seen(from: n1)
@@ -157,6 +157,40 @@ struct WindowsTests {
             if round == 0 { _ = try await client.stopMachine(machine.name, force: true) }
         }
         try await machine.delete()
+    }
+
+    /// Migrates the VM, and checks that the destination writes the TPM state only if the volume does not have it.
+    private func migrate(_ machine: GuestMachine, to node: NodeName, isVolumeStale: Bool) async throws {
+        let destination = try machine.stage.node(node)
+        func writeCount() throws -> Int {
+            try String(contentsOfFile: destination.serviceLog, encoding: .utf8).ranges(of: "writing the TPM state").count
+        }
+        let (hold, writes) = (try destination.hold("accepting"), try writeCount())
+        let migration = try await machine.start(to: node)
+        let marker = destination.runtimeFolder + "/hold/accepting"
+        try #require(try await eventually(within: 60) { try String(contentsOfFile: marker, encoding: .utf8) == "reached" })
+        let state = try await withTPMState(of: machine, at: 192) { try $0.read(upToCount: 1_024) }
+        if isVolumeStale { try await withTPMState(of: machine, at: 192) { try $0.write(contentsOf: Data(count: 1_024)) } }
+        try hold.release()
+        let record = try await machine.record(of: migration, on: node == n1 ? n2 : n1)
+        #expect(record.outcome == .completed, "\(record.message)")
+        _ = try await machine.settle()
+        #expect(try writeCount() == writes + (isVolumeStale ? 1 : 0))
+        #expect(try await withTPMState(of: machine, at: 192) { try $0.read(upToCount: 1_024) } == state)
+        let localCopy = try machine.folder(on: node) + "/tpm-arrived"
+        #expect(try await eventually(within: 30) { !FileManager.default.fileExists(atPath: localCopy) })
+    }
+
+    /// Opens the backing file of the volume at an offset in the VM's TPM state.
+    private func withTPMState<Value>(
+        of machine: GuestMachine, at offset: UInt64, _ body: (FileHandle) throws -> Value
+    ) async throws -> Value {
+        let client = try machine.client(n1)
+        let extent = try #require(try await client.machine(machine.name).machine.firmwareVariables)
+        let lun = try #require(try await client.disks().first { $0.id == extent.disk }?.lun)
+        let volume = try FileHandle(forUpdating: URL(filePath: machine.stage.lab.backingFile(lun: lun)))
+        try volume.seek(toOffset: extent.byteOffset + 540_672 + offset)
+        return try body(volume)
     }
 
     /// How many of Microsoft's certificates of 2023 the guest's kernel has found in the firmware.

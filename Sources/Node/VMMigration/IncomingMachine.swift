@@ -27,6 +27,8 @@ package actor IncomingMachine {
     private var loadWatcher: Task<Void, Never>?
     private var preparation: Task<PreparedTakeover?, Never>?
     private var requestWait = ResumeRequestWait()
+    package nonisolated let tpm: TPMSwitchover
+    private var tpmCleanup: Task<Void, Never>?
     private var announcement: Task<Void, Never>?
     /// Frames that wait their turn, because a guest takes only so many at once.
     private var backlog: ArraySlice<CapturedFrame> = []
@@ -50,6 +52,7 @@ package actor IncomingMachine {
         self.offer = offer
         self.local = local
         self.logger = logger
+        tpm = TPMSwitchover(vm: offer.machine.name, logger: logger)
     }
 
     /// Opens the port that the source sends to.
@@ -184,8 +187,10 @@ package actor IncomingMachine {
             // Setting VLANs takes a process. An adapter on a plain bridge is quick to plug in, and waits for the resume.
             async let plugged: Void = plugAdapters { $0.network != nil }
             await pausePoint.wait(at: "accepting")
+            async let compared: Void = tpm.compareWithVolume()
             let record = try await ownership.acceptSwitchover(of: offer.machine, at: offer.epoch &+ 1)
             let prepared = record.map { PreparedTakeover(record: $0, writtenAt: .now - createdAt) }
+            await compared
             try await plugged
             return try await copy == .received ? prepared : nil
         } catch {
@@ -248,6 +253,7 @@ package actor IncomingMachine {
             framesExpectedUntil = .now + Self.sourceTimeout
         }
         if announcement == nil { announce() }
+        if tpmCleanup == nil { tpmCleanup = Task { [tpm] in await tpm.finish() } }
         startDraining()
     }
 
@@ -384,6 +390,7 @@ package actor IncomingMachine {
         loadWatcher?.cancel()
         preparation?.cancel()
         announcement?.cancel()
+        tpmCleanup?.cancel()
         drain?.cancel()
         for injector in injectors.values { injector.stop() }
         injectors = [:]

@@ -23,7 +23,10 @@ public struct MachineTPM: Hashable, Sendable {
 
     /// As Debian's package `swtpm` installs it.
     public static let program = "/usr/bin/swtpm"
-    private static let stateNode = "tpm-state"
+    /// The storage daemon's block node that `swtpm` sees as its file.
+    public static let stateNode = "tpm-state"
+    /// The storage daemon's block node for ``arrivedState(in:)``.
+    public static let arrivedNode = "tpm-arrived"
     /// The storage daemon's block node for the extent of the UEFI variables.
     public static let extentNode = "tpm-extent"
     static func stateFile(in folder: MachineFolder) -> String { folder.file("tpm-state") }
@@ -65,8 +68,11 @@ public struct MachineTPM: Hashable, Sendable {
                 let descriptor = try folder.createForRoot(arrived)
                 defer { close(descriptor) }
                 guard ftruncate(descriptor, 1 << 20) == 0 else { throw .file(path: arrived, operation: "setting its size", errno: errno) }
-                let local: OptionValue = ["driver": "file", "node-name": "tpm-arrived", "filename": .text(arrived)]
-                nodes = [local.json, Self.shown(of: "tpm-arrived").json]
+                // `swtpm` flushes while the guest is paused, and this file is of no use after a power failure.
+                let local: OptionValue = [
+                    "driver": "file", "node-name": .text(Self.arrivedNode), "filename": .text(arrived), "cache": ["no-flush": true],
+                ]
+                nodes = [local.json, Self.shown(of: Self.arrivedNode).json]
             }
             let storage = [
                 "--chardev", "socket,id=monitor,path=\(keyvalText(Self.storageSocket(in: folder))),server=on,wait=off", "--monitor",
@@ -81,6 +87,7 @@ public struct MachineTPM: Hashable, Sendable {
                 var facts = stat()
                 return stat(file, &facts) == 0 && facts.st_size == off_t(Self.stateByteCount)
             }
+            if !isIncoming { try Self.discardVolatileState(in: file) }
             guard chown(file, user.userID, user.groupID) == 0 else {
                 throw .file(path: file, operation: "changing its owner to \(user.name)", errno: errno)
             }
@@ -92,6 +99,23 @@ public struct MachineTPM: Hashable, Sendable {
         } catch {
             Self.end(in: folder)
             throw error
+        }
+    }
+
+    /// Discards the volatile state that remains if a node fails while QEMU saves the TPM, for example during a migration.
+    ///
+    /// `swtpm` would load it at every boot: the TPM would not start if the state is incomplete, and would keep its old PCRs otherwise.
+    static func discardVolatileState(in file: String) throws(MachineProcessError) {
+        let descriptor = open(file, O_RDWR | O_NOFOLLOW | O_CLOEXEC)
+        guard descriptor >= 0 else { throw .file(path: file, operation: "opening it", errno: errno) }
+        defer { close(descriptor) }
+        var header = [UInt8](repeating: 0, count: TPMStateFile.headerByteCount)
+        guard pread(descriptor, &header, header.count, 0) >= 0 else { throw .file(path: file, operation: "reading it", errno: errno) }
+        guard TPMStateFile.hasVolatileState(header: header) else { return }
+        let entry = TPMStateFile.volatileEntry
+        let zeros = [UInt8](repeating: 0, count: entry.count)
+        guard pwrite(descriptor, zeros, zeros.count, off_t(entry.lowerBound)) == zeros.count, fsync(descriptor) == 0 else {
+            throw .file(path: file, operation: "discarding the volatile TPM state", errno: errno)
         }
     }
 

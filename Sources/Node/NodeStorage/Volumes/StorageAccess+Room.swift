@@ -159,6 +159,14 @@ extension StorageAccess {
         return StoredBytes(disk: disk, export: export)
     }
 
+    /// Reads from an extent of a VM that is migrating to this node, without the log entry of a lease.
+    ///
+    /// The result is valid only if this node then becomes the owner through that migration, during which the extent cannot move.
+    package func readWithoutLease(_ extent: Extent, at offset: UInt64, count: Int) async throws -> [UInt8] {
+        guard offset + UInt64(count) <= extent.byteCount else { throw APIError(.failed, "The read exceeds the extent.", node: name) }
+        return try await volume(extent.disk, covering: [extent]).disk.read(byteOffset: extent.byteOffset + offset, count: count)
+    }
+
     /// Opens an image of the library. The data stays readable if the image is removed or moved afterward.
     package func bytes(
         of image: LibraryImage, named imageName: ImageName, byteCount: UInt64? = nil, in registry: any MachineRegistry

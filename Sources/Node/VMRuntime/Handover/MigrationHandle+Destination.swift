@@ -20,7 +20,7 @@ extension MigrationHandle {
     }
 
     func listen(_ machine: IncomingMachine) async throws -> IncomingReady {
-        await TPMTransfer.openVolume(self, machine.local)
+        await machine.tpm.prepare { await TPMTransfer.prepare(self, machine.local) }
         await machine.prepareTakeover(with: registry, pausePoint: tools.departures.pausePoint)
         return try await machine.listen(on: migrationAddress, with: streams(of: machine.local))
     }
@@ -70,7 +70,7 @@ extension MigrationHandle {
             guard let arrived = arrival ?? adoptedArrival(request.migration) else {
                 throw error(.failed, "\(name) was received, but its QEMU process has exited.")
             }
-            await TPMTransfer.settleTPM(self, arrived.local)
+            if await !arrived.tpm.switchToVolume() { await TPMTransfer.settleTPM(self, arrived.local) }
             let took = try await arrived.run(frames: request.frames)
             setRecord(OwnershipRecord(vmID: machine.definition.id, owner: node, epoch: request.epoch))
             becomeOwner()

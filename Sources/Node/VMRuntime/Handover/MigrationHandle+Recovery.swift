@@ -174,7 +174,7 @@ extension MigrationHandle {
         guard let expected = stored.incoming, let machine = arrival ?? adoptedArrival(expected.migration) else { return }
         let isOnline = await registry.view.map { view in view.standing.ring.contains { view.state.nodes[$0]?.name == expected.source } }
         guard await machine.mayResumeWithoutRequest(isSourceOnline: isOnline ?? true) else { return }
-        await TPMTransfer.settleTPM(self, machine.local)
+        if await !machine.tpm.switchToVolume() { await TPMTransfer.settleTPM(self, machine.local) }
         _ = try await machine.run(frames: [])
         becomeOwner()
         logger.notice("resumed an incoming VM that this node owns", metadata: ["vm": "\(name)"])

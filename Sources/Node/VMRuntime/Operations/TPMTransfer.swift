@@ -5,7 +5,7 @@ import Membership
 import NodeContext
 import NodeStorage
 import QEMU
-import QMP
+import VMMigration
 import VMProcess
 
 /// Moves the TPM state of a VM that was migrated to this node onto its volume.
@@ -15,51 +15,61 @@ package enum TPMTransfer {
     /// Only once the machine is this node's. A machine runs also when that fails: its TPM works, and this is done at the next look.
     package static func settleTPM(_ vm: isolated some VMHandle, _ local: LocalMachine) async {
         guard local.machine.definition.hasTPM, await local.mayNeed(.settledTPM) else { return }
+        var tpm: IncomingTPM?
         do {
-            try await bringTPMState(vm, of: local, isOwner: true)
+            tpm = try await connect(vm, local)
+            if let tpm { try await moveState(vm, local, tpm) }
             await local.note(.settledTPM, isMet: true)
         } catch {
             vm.logger.error("failed to save the TPM state to the volume", metadata: ["vm": "\(vm.name)", "reason": "\(error)"])
         }
+        await tpm?.close()
     }
 
-    /// Connects the TPM's storage daemon to the volume before the guest is paused. It writes nothing. `settleTPM` repeats it after a failure.
-    static func openVolume(_ vm: isolated some VMHandle, _ local: LocalMachine) async {
-        do { try await bringTPMState(vm, of: local, isOwner: false) } catch { vm.log("failed to open the volume for the TPM", error) }
-    }
-
-    private static func bringTPMState(_ vm: isolated some VMHandle, of local: LocalMachine, isOwner: Bool) async throws {
-        let (machine, folder) = (local.machine, local.process.folder)
-        let arrived = MachineTPM.arrivedState(in: folder)
-        guard let variables = machine.firmwareVariables, FileManager.default.fileExists(atPath: arrived) else { return }
-        let monitor = try await QMPClient.connect(to: MachineTPM.storageSocket(in: folder), within: .seconds(2), logger: vm.logger)
+    /// Connects to the TPM's storage daemon, and that to the volume, before the guest is paused. It writes nothing.
+    ///
+    /// - Returns: nil if the VM has no TPM, and after a failure. `settleTPM` then repeats these steps.
+    static func prepare(_ vm: isolated some VMHandle, _ local: LocalMachine) async -> IncomingTPM? {
+        var tpm: IncomingTPM?
         do {
-            let known = try await monitor.execute(.queryNamedBlockNodes)
-            // Done already, by a service that ended then: what is on the volume is newer.
-            if known.contains(where: { $0.file.contains(arrived) }) {
-                if !known.contains(where: { $0.nodeName == MachineTPM.extentNode }) {
-                    let attachments = try await vm.storage.attachments(
-                        of: machine, for: local.process.user, images: vm.registry.state?.images ?? [:])
-                    guard let attachment = attachments.firmwareVariables else { return await monitor.close() }
-                    let nodes = MachineTPM(beside: attachment, isIncoming: true).nodesOnVolume
-                    for options in try nodes.opened.map(LocalMachine.members) {
-                        if known.contains(where: { .string($0.nodeName ?? "") == options["node-name"] }) { continue }
-                        try await monitor.execute(.blockdevAdd(options))
-                    }
-                }
-                guard isOwner else { return await monitor.close() }
-                let state = try Data(contentsOf: URL(filePath: arrived)).dropFirst(Int(MachineTPM.stateOffset))
-                let bytes = try await vm.storage.bytes(of: [variables])
-                try await bytes.write([UInt8](state), at: MachineTPM.stateOffset)
-                try await bytes.synchronize()
-                try await monitor.execute(.blockdevReopen(LocalMachine.members(MachineTPM.stateOnVolume)))
-                try await monitor.execute(.blockdevDel(nodeName: "tpm-arrived"))
-            }
-            try FileManager.default.removeItem(atPath: arrived)
+            tpm = try await connect(vm, local)
+            if let tpm { try await openVolume(vm, local, tpm) }
+            return tpm
         } catch {
-            await monitor.close()
-            throw error
+            vm.log("failed to open the volume for the TPM", error)
+            await tpm?.close()
+            return nil
         }
-        await monitor.close()
+    }
+
+    private static func connect(_ vm: isolated some VMHandle, _ local: LocalMachine) async throws -> IncomingTPM? {
+        guard let variables = local.machine.firmwareVariables else { return nil }
+        return try await IncomingTPM.connect(in: local.process.folder, logger: vm.logger) { [storage = vm.storage] byteCount in
+            try await storage.readWithoutLease(variables, at: MachineTPM.stateOffset, count: byteCount)
+        }
+    }
+
+    private static func openVolume(_ vm: isolated some VMHandle, _ local: LocalMachine, _ tpm: IncomingTPM) async throws {
+        try await tpm.openVolume { [registry = vm.registry, storage = vm.storage] in
+            let images = await registry.state?.images ?? [:]
+            let attachments = try await storage.attachments(of: local.machine, for: local.process.user, images: images)
+            guard let attachment = attachments.firmwareVariables else { throw CommandLineError.noFirmwareVariables(local.machine.name) }
+            return attachment
+        }
+    }
+
+    private static func moveState(_ vm: isolated some VMHandle, _ local: LocalMachine, _ tpm: IncomingTPM) async throws {
+        if let variables = local.machine.firmwareVariables, try await !tpm.usesVolume {
+            try await openVolume(vm, local, tpm)
+            let bytes = try await vm.storage.bytes(of: [variables])
+            if let blocks = try await tpm.pendingWrite() {
+                vm.logger.info("writing the TPM state to the volume", metadata: ["vm": "\(vm.name)", "bytes": "\(blocks.count)"])
+                try await bytes.write(blocks, at: MachineTPM.stateOffset)
+            }
+            // An interrupted attempt may have written the state without a flush.
+            try await bytes.synchronize()
+            try await tpm.switchToVolume()
+        }
+        try await tpm.removeLocalFile()
     }
 }
