@@ -7,8 +7,11 @@ struct HostDevices {
     var devices = "/dev"
 
     /// Opens the disk with this ID. If a device was renamed, it searches the other devices for the label.
+    ///
+    /// For a volume directory, it opens the volume file.
     func open(_ path: String, id: DiskID) throws(EmulatedDiskError) -> (file: LocalFile, label: LocalDiskLabel) {
-        var found = path
+        let isDirectory = VolumeDirectory.isDirectory(path)
+        var found = isDirectory ? path + "/" + VolumeDirectory.volumeName : path
         if isDevicePath(path), !hasLabel(path, id) {
             let matches = candidates.filter { hasLabel($0, id) }
             guard matches.count <= 1 else {
@@ -21,7 +24,7 @@ struct HostDevices {
         do { file = try LocalFile(found, flags: O_RDWR) } catch {
             throw error.code == ENOENT ? EmulatedDiskError("\(error) \(remedy)", code: ENOENT) : error
         }
-        guard let label = try file.label(), label.id == id else {
+        guard let label = try file.label(), label.id == id, label.isInDirectory == isDirectory else {
             throw EmulatedDiskError(
                 "\(path) does not contain the disk \(id). Connect the original disk, or restore the original file. \(remedy)")
         }

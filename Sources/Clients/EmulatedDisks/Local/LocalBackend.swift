@@ -2,12 +2,14 @@ import ClusterModel
 import Foundation
 import Synchronization
 
-/// A backend on a local file or block device. It has no reservations, because only one node can access the disk.
+/// A backend on a local file, directory or block device. It has no reservations, because only one node can access the disk.
 public final class LocalBackend: BlockBackend {
     public let properties: BlockProperties
     let file: LocalFile
     /// Set without direct I/O. After a failed writeback, the page cache would drop data that the guest cannot send again.
     private let writesThrough: Bool
+    /// ``file``, or all files of a volume directory.
+    private let data: any LocalData
     private let workers = WorkerPool()
     private let removal = Mutex<String?>(nil)
 
@@ -19,8 +21,10 @@ public final class LocalBackend: BlockBackend {
         if isExclusive { try file.lock() }
         self.file = file
         writesThrough = !file.enableDirectIO(blockByteCount: label.blockByteCount)
+        data = label.isInDirectory ? try DirectoryData(VolumeDirectory(path, id: id), volume: file, usesDirectIO: !writesThrough) : file
+        let product = label.isInDirectory ? DiskFiles.product : file.isDevice ? "Local device" : "Local file"
         properties = BlockProperties(
-            id: id, product: file.isDevice ? "Local device" : "Local file", byteCount: try file.dataByteCount(),
+            id: id, product: product, byteCount: try file.dataByteCount(),
             blockByteCount: label.blockByteCount, isThin: file.deviceDirectory.map(HostDevices.offloadsZeroing) ?? true,
             hasWriteCache: true, supportsReservations: false)
     }
@@ -28,24 +32,27 @@ public final class LocalBackend: BlockBackend {
 
     public var loss: String? { removal.withLock { $0 } }
 
-    public func close() { file.close() }
+    public func close() { data.close() }
 
     public func submit(_ operation: BackendOperation, completion: @escaping @Sendable (BlockResult) -> Void) {
         workers.run { [self] in completion(perform(operation)) }
     }
 
     /// Without direct I/O, AIO is synchronous. On a block device, `RWF_NOWAIT` also applies to the drivers, which differ in their support.
-    public func makeQueue(signaling event: Int32) -> AIOQueue? { writesThrough || file.isDevice ? nil : AIOQueue(self, signaling: event) }
+    /// A queue accesses only ``file``, which lacks the disk files of a directory.
+    public func makeQueue(signaling event: Int32) -> AIOQueue? {
+        writesThrough || file.isDevice || data is DirectoryData ? nil : AIOQueue(self, signaling: event)
+    }
 
     private func perform(_ operation: BackendOperation) -> BlockResult {
         let start = LocalDiskStore.dataOffset
         do throws(EmulatedDiskError) {
             switch operation {
-            case .read(let offset, let memory): try file.read(at: start + offset, into: memory)
+            case .read(let offset, let memory): try data.read(at: start + offset, into: memory)
             case .write(let offset, let memory, let isDurable):
-                try file.write(at: start + offset, from: memory, isDurable: isDurable || writesThrough)
-            case .flush: try file.flush()
-            case .zero(let offset, let count, _): try file.zero(at: start + offset, count: count, writesThrough: writesThrough)
+                try data.write(at: start + offset, from: memory, isDurable: isDurable || writesThrough)
+            case .flush: try data.flush()
+            case .zero(let offset, let count, _): try data.zero(at: start + offset, count: count, writesThrough: writesThrough)
             case .refreshSize:
                 let size = try file.dataByteCount()
                 guard size > 0 else { throw EmulatedDiskError("\(file.path) was truncated. Restore its VMs from a backup.") }

@@ -3,7 +3,7 @@ import ClusterModel
 import DurableFiles
 import Foundation
 
-/// A file or block device with an Apus label.
+/// A file, directory or block device with an Apus label.
 public struct LocalDiskInfo: Hashable, Sendable {
     public var id: DiskID
     /// The path to store in the configuration. For a device, it is a persistent name if there is one.
@@ -23,7 +23,13 @@ public enum LocalDiskStore {
     /// Reads the label of a disk. Returns nil if the path does not exist or has no label.
     public static func identify(at path: String) async throws -> LocalDiskInfo? {
         try await runBlocking(on: path, within: timeout) {
-            guard let file = try openIfPresent(path), let label = try file.label() else { return nil }
+            guard let file = try openIfPresent(labeledFile(at: path)), let label = try file.label() else { return nil }
+            guard label.isInDirectory == (file.path != path) else {
+                throw EmulatedDiskError(
+                    label.isInDirectory
+                        ? "\(path) is only a part of a volume. Specify its directory, which also contains the disk files."
+                        : "\(file.path) is a volume by itself. Specify that file instead of its directory.")
+            }
             return try info(file, label)
         }
     }
@@ -31,7 +37,7 @@ public enum LocalDiskStore {
     /// Whether a data path has this very file or device open, under any name.
     public static func isLocked(at path: String) async throws -> Bool {
         try await runBlocking(on: path, within: timeout) {
-            let file = try LocalFile(path, flags: O_RDWR)
+            let file = try LocalFile(labeledFile(at: path), flags: O_RDWR)
             do throws(EmulatedDiskError) { try file.lock() } catch {
                 guard error.code == EAGAIN else { throw error }
                 return true
@@ -45,14 +51,15 @@ public enum LocalDiskStore {
         try await runBlocking(on: path, within: timeout) { _ = try destination(path, byteCount) }
     }
 
-    /// Creates a preallocated file, or labels an empty block device.
+    /// Creates a preallocated file or a volume in an empty directory, or labels an empty block device.
     ///
-    /// - Parameter byteCount: The size of the file; nil for a device.
+    /// - Parameter byteCount: nil for a device.
     public static func create(at path: String, byteCount: UInt64?) async throws -> LocalDiskInfo {
         try await runBlocking(on: path, within: timeout) {
             switch try destination(path, byteCount) {
             case .device(let device): try writeLabel(to: device)
             case .newFile(let size): try createFile(path, size: size)
+            case .directory(let size): try createVolume(in: path, size: size)
             }
         }
     }
@@ -75,10 +82,11 @@ public enum LocalDiskStore {
         }
     }
 
-    /// Reverts ``create(at:byteCount:)``: deletes the file, or clears both ends of the device.
+    /// Reverts ``create(at:byteCount:)``: deletes the files, or clears both ends of the device.
     public static func discard(_ disk: LocalDiskInfo) async throws {
         try await runBlocking(on: disk.path, within: timeout) {
-            let file = try HostDevices().open(disk.path, id: disk.id).file
+            let (file, label) = try HostDevices().open(disk.path, id: disk.id)
+            guard !label.isInDirectory else { return try VolumeDirectory(disk.path, id: disk.id).clear() }
             guard file.isDevice else { return try FileManager.default.removeItem(atPath: disk.path) }
             for offset in [try file.byteCount() - endByteCount, 0] { try file.zero(at: offset, count: endByteCount, writesThrough: true) }
             try file.flush()
@@ -89,21 +97,26 @@ public enum LocalDiskStore {
 
     private enum Destination {
         case newFile(size: UInt64)
+        case directory(size: UInt64)
         case device(LocalFile)
     }
 
     private static func destination(_ path: String, _ byteCount: UInt64?) throws -> Destination {
+        if labeledFile(at: path) != path {
+            // The root of a new file system has `lost+found`.
+            guard try FileManager.default.contentsOfDirectory(atPath: path).allSatisfy({ $0 == "lost+found" }) else {
+                throw EmulatedDiskError(
+                    "\(path) is not empty, and Apus does not overwrite files. Specify an empty directory or a new file.")
+            }
+            guard let byteCount else { throw EmulatedDiskError("\(path) is empty. To create a volume in it, specify a size with --size.") }
+            return .directory(size: try fileSize(for: byteCount, at: path))
+        }
         guard let existing = try openIfPresent(path) else {
             guard !HostDevices().isDevicePath(path) else {
                 throw EmulatedDiskError("The device \(path) does not exist. List the devices with `lsblk`.")
             }
             guard let byteCount else { throw EmulatedDiskError("\(path) does not exist. To create it, specify a size with --size.") }
-            guard !["/var/lib/apus/", "/etc/apus/"].contains(where: URL(fileURLWithPath: path).standardized.path.hasPrefix) else {
-                throw EmulatedDiskError("Purging the Apus packages would delete \(path). Choose a directory such as /var/lib/apus-volumes.")
-            }
-            let size = try dataOffset + rounded(byteCount)
-            try requireSpace(size, for: path)
-            return .newFile(size: size)
+            return .newFile(size: try fileSize(for: byteCount, at: path))
         }
         guard let directory = existing.deviceDirectory else {
             throw EmulatedDiskError("\(path) already exists, and Apus does not overwrite files. Specify a new file.")
@@ -114,6 +127,21 @@ public enum LocalDiskStore {
         try device.lock()
         try requireEmpty(device, partitions: HostDevices.partitions(in: directory))
         return .device(device)
+    }
+
+    /// Checks that a location can hold a volume, and returns the size of its file.
+    private static func fileSize(for byteCount: UInt64, at path: String) throws(EmulatedDiskError) -> UInt64 {
+        guard !["/var/lib/apus/", "/etc/apus/"].contains(where: (URL(fileURLWithPath: path).standardized.path + "/").hasPrefix) else {
+            throw EmulatedDiskError("Purging the Apus packages would delete \(path). Choose a directory such as /var/lib/apus-volumes.")
+        }
+        let size = try dataOffset + rounded(byteCount)
+        try requireSpace(size, for: path)
+        return size
+    }
+
+    /// The path itself, or the volume file if the path is a directory.
+    private static func labeledFile(at path: String) -> String {
+        path.hasPrefix("/") && !path.utf8.contains(0) && VolumeDirectory.isDirectory(path) ? path + "/" + VolumeDirectory.volumeName : path
     }
 
     /// The range at each end of a device in which other software stores its signatures.
@@ -185,17 +213,46 @@ public enum LocalDiskStore {
         }
     }
 
+    private static func createVolume(in path: String, size: UInt64) throws -> LocalDiskInfo {
+        let file = try LocalFile(labeledFile(at: path), flags: O_RDWR | O_CREAT | O_EXCL)
+        var directory: VolumeDirectory?
+        do {
+            clocal_disable_copy_on_write(file.descriptor)
+            guard clocal_deallocate(file.descriptor, 0, dataOffset) == 0 || errno != EOPNOTSUPP else {
+                throw EmulatedDiskError("The file system of \(path) cannot free a part of a file. Create the volume in a file instead.")
+            }
+            try file.extend(to: size)
+            let label = try newLabel(for: file, isInDirectory: true)
+            directory = try VolumeDirectory(path, id: label.id)
+            try directory?.initialize()
+            try DurableFile.synchronize(folder: DurableFile.folder(of: path))
+            // The label comes last, so a directory with a label is complete.
+            return try write(label, to: file)
+        } catch {
+            if let directory { try directory.clear() } else { unlink(file.path) }
+            throw error
+        }
+    }
+
     private static func writeLabel(to file: LocalFile) throws(EmulatedDiskError) -> LocalDiskInfo {
+        try write(newLabel(for: file, isInDirectory: false), to: file)
+    }
+
+    private static func newLabel(for file: LocalFile, isInDirectory: Bool) throws(EmulatedDiskError) -> LocalDiskLabel {
         // The kernel does not check the alignment of reads from unwritten ranges.
         try file.write(at: 0, [UInt8](repeating: 0, count: LocalDiskLabel.byteCount), isDurable: true)
-        let label = LocalDiskLabel(blockByteCount: [512, 4_096].first(where: file.enableDirectIO) ?? 512)
+        return LocalDiskLabel(blockByteCount: [512, 4_096].first(where: file.enableDirectIO) ?? 512, isInDirectory: isInDirectory)
+    }
+
+    private static func write(_ label: LocalDiskLabel, to file: LocalFile) throws(EmulatedDiskError) -> LocalDiskInfo {
         try file.write(at: 0, label.encoded(dataByteCount: try file.dataByteCount()), isDurable: true)
         return try info(file, label)
     }
 
     private static func info(_ file: LocalFile, _ label: LocalDiskLabel) throws(EmulatedDiskError) -> LocalDiskInfo {
-        LocalDiskInfo(
-            id: label.id, path: file.isDevice ? HostDevices().stablePath(of: file.path) : file.path, byteCount: try file.dataByteCount(),
+        let path = label.isInDirectory ? DurableFile.folder(of: file.path) : file.path
+        return LocalDiskInfo(
+            id: label.id, path: file.isDevice ? HostDevices().stablePath(of: path) : path, byteCount: try file.dataByteCount(),
             isDevice: file.isDevice)
     }
 }

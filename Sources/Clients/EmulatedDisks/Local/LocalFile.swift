@@ -2,8 +2,17 @@ import CLocalDisk
 import Foundation
 import Synchronization
 
+/// The content of a local disk. All methods block. Offsets include the label.
+protocol LocalData: Sendable {
+    func read(at offset: UInt64, into memory: UnsafeMutableRawBufferPointer) throws(EmulatedDiskError)
+    func write(at offset: UInt64, from memory: UnsafeRawBufferPointer, isDurable: Bool) throws(EmulatedDiskError)
+    func zero(at offset: UInt64, count: UInt64, writesThrough: Bool) throws(EmulatedDiskError)
+    func flush() throws(EmulatedDiskError)
+    func close()
+}
+
 /// An open regular file or block device. All methods block. Offsets include the label.
-final class LocalFile: Sendable {
+final class LocalFile: LocalData {
     let path: String
     let descriptor: Int32
     /// The sysfs directory of a block device; nil for a file.
@@ -26,6 +35,9 @@ final class LocalFile: Sendable {
         self.descriptor = descriptor
         deviceDirectory = status.is_device ? "/sys/dev/block/\(status.major):\(status.minor)" : nil
     }
+
+    /// Takes over an open descriptor.
+    init(regularFile descriptor: Int32, path: String) { (self.path, self.descriptor, deviceDirectory) = (path, descriptor, nil) }
     deinit { close() }
 
     func close() { if !isClosed.exchange(true, ordering: .relaxed) { Glibc.close(descriptor) } }

@@ -1,0 +1,121 @@
+import Foundation
+import Synchronization
+
+/// Presents the files of a volume directory as one disk. It follows the changes that another process makes to the map. All methods block.
+///
+/// Offsets include the label, as in a ``LocalFile``.
+final class DirectoryData: LocalData {
+    /// A disk file, with counters that show whether it needs a flush.
+    private final class OpenFile: Sendable {
+        let file: LocalFile
+        /// It starts above ``flushedCount``, because a previous process may have left writes in the cache of the device.
+        let changeCount = Atomic(1)
+        let flushedCount = Atomic(0)
+        init(_ file: LocalFile) { self.file = file }
+    }
+
+    private struct Layout {
+        var source: LocalFile
+        var index: DiskFileIndex
+        /// A file that cannot be opened fails only the requests for its own disk.
+        var files: [UUID: Result<OpenFile, EmulatedDiskError>]
+        /// Makes the next request open the failed files again.
+        var needsReload = false
+    }
+
+    private let directory: VolumeDirectory
+    private let volume: LocalFile
+    private let usesDirectIO: Bool
+    private let layout = Mutex<Layout?>(nil)
+
+    init(_ directory: VolumeDirectory, volume: LocalFile, usesDirectIO: Bool) throws(EmulatedDiskError) {
+        (self.directory, self.volume, self.usesDirectIO) = (directory, volume, usesDirectIO)
+        _ = try currentLayout()
+    }
+
+    func close() {
+        layout.withLock { $0 = nil }
+        volume.close()
+    }
+
+    func read(at offset: UInt64, into memory: UnsafeMutableRawBufferPointer) throws(EmulatedDiskError) {
+        while true {
+            let layout = try currentLayout()
+            try forEachPiece(at: offset, count: UInt64(memory.count), in: layout, isChange: false) {
+                file, position, part throws(EmulatedDiskError) in
+                try file.read(at: position, into: UnsafeMutableRawBufferPointer(rebasing: memory[part]))
+            }
+            // After a range has moved to a disk file, its old location reads as zeros.
+            if directory.isCurrent(layout.source) { return }
+        }
+    }
+
+    func write(at offset: UInt64, from memory: UnsafeRawBufferPointer, isDurable: Bool) throws(EmulatedDiskError) {
+        try forEachPiece(at: offset, count: UInt64(memory.count), in: currentLayout(), isChange: true) {
+            file, position, part throws(EmulatedDiskError) in
+            try file.write(at: position, from: UnsafeRawBufferPointer(rebasing: memory[part]), isDurable: isDurable)
+        }
+    }
+
+    func zero(at offset: UInt64, count: UInt64, writesThrough: Bool) throws(EmulatedDiskError) {
+        try forEachPiece(at: offset, count: count, in: currentLayout(), isChange: true) { file, position, part throws(EmulatedDiskError) in
+            try file.zero(at: position, count: UInt64(part.count), writesThrough: writesThrough)
+        }
+    }
+
+    func flush() throws(EmulatedDiskError) {
+        for case .success(let open) in try currentLayout().files.values {
+            let count = open.changeCount.load(ordering: .acquiring)
+            guard count > open.flushedCount.load(ordering: .acquiring) else { continue }
+            try open.file.flush()
+            open.flushedCount.max(count, ordering: .releasing)
+        }
+        try volume.flush()
+    }
+
+    /// - Parameter body: Receives a file, the position in it, and the part of the request.
+    private func forEachPiece(
+        at offset: UInt64, count: UInt64, in layout: Layout, isChange: Bool,
+        _ body: (LocalFile, UInt64, Range<Int>) throws(EmulatedDiskError) -> Void
+    ) throws(EmulatedDiskError) {
+        let start = offset - LocalDiskStore.dataOffset
+        for piece in layout.index.pieces(of: start..<start + count) {
+            let result = piece.file.flatMap { layout.files[$0] }
+            if case .failure = result { self.layout.withLock { $0?.needsReload = true } }
+            let open = try result?.get()
+            defer { if isChange { open?.changeCount.add(1, ordering: .releasing) } }
+            try body(open?.file ?? volume, piece.offset, Int(piece.range.lowerBound - start)..<Int(piece.range.upperBound - start))
+        }
+    }
+
+    private func currentLayout() throws(EmulatedDiskError) -> Layout {
+        try layout.withLock { layout throws(EmulatedDiskError) in
+            while true {
+                if let layout, !layout.needsReload, directory.isCurrent(layout.source) { return layout }
+                layout = try load(reusing: layout?.files ?? [:])
+            }
+        }
+    }
+
+    private func load(reusing opened: [UUID: Result<OpenFile, EmulatedDiskError>]) throws(EmulatedDiskError) -> Layout {
+        let (map, source) = try directory.loadMap()
+        // A write must not reach a location that a power failure could remove from the map.
+        try directory.flushMap()
+        var files: [UUID: Result<OpenFile, EmulatedDiskError>] = [:]
+        for entry in map.files where !entry.ranges.isEmpty {
+            if case .success(let file) = opened[entry.id] {
+                files[entry.id] = .success(file)
+            } else {
+                files[entry.id] = Result { () throws(EmulatedDiskError) in try open(entry) }
+            }
+        }
+        return Layout(source: source, index: DiskFileIndex(map), files: files)
+    }
+
+    private func open(_ entry: DiskFileMap.File) throws(EmulatedDiskError) -> OpenFile {
+        let file = try directory.open(entry.id)
+        try file.requireByteCount(entry.ranges.byteCount)
+        if usesDirectIO { try file.requireDirectIO() }
+        return OpenFile(file)
+    }
+}
