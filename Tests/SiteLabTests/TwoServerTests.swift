@@ -11,8 +11,14 @@ import Testing
 /// The setup of Docs/two-servers.md: two single servers with local volumes, paired as sites.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct TwoServerTests {
-    @Test("Two single servers migrate, replicate, fail over and back up a VM, and restart it after a power cut", .timeLimit(.minutes(15)))
-    func smallOffice() async throws {
+    @Test(
+        "Two single servers migrate, replicate, fail over and back up a VM, and restart it after a power cut", .timeLimit(.minutes(15)),
+        arguments: [true, false])
+    func smallOffice(usesDirectories: Bool) async throws {
+        try await LabStorage.$createsDirectories.withValue(usesDirectories) { try await run() }
+    }
+
+    private func run() async throws {
         let repository = FileManager.default.temporaryDirectory.appending(path: "apus-two-servers-\(UUID())").path
         defer { try? FileManager.default.removeItem(atPath: repository) }
         try await TwoSites.run(storage: .local) { sites in

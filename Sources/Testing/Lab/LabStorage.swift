@@ -9,6 +9,9 @@ public enum LabStorage: String, Hashable, Sendable, Codable, CaseIterable {
     /// Files of a single node.
     case local
 
+    /// Whether new local volumes are directories instead of files.
+    @TaskLocal public static var createsDirectories = false
+
     public var hasSAN: Bool { self == .iscsi || self == .mixed }
     public var hasCeph: Bool { self == .ceph || self == .mixed }
 

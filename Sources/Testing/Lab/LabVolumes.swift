@@ -92,6 +92,31 @@ public struct LabVolumes: Sendable {
             let file = try lab.backingFile(lun: volume.lun)
             return (file, extent.byteOffset)
         }
-        return (backend.location, extent.byteOffset + (backend.kind == .local ? Self.labelByteCount : 0))
+        guard backend.kind == .local else { return (backend.location, extent.byteOffset) }
+        guard let json = FileManager.default.contents(atPath: backend.location + "/disks.json") else {
+            return (backend.location, extent.byteOffset + Self.labelByteCount)
+        }
+        guard let map = try? JSONDecoder().decode(DiskFileMap.self, from: json) else {
+            throw .file(path: backend.location + "/disks.json", reason: "cannot decode the map")
+        }
+        for file in map.files {
+            var position: UInt64 = 0
+            for range in file.ranges {
+                if range.contains(extent.byteOffset) {
+                    return ("\(backend.location)/disks/\(file.id.lowercased()).raw", position + extent.byteOffset - range.lowerBound)
+                }
+                position += range.upperBound - range.lowerBound
+            }
+        }
+        return (backend.location + "/volume.img", extent.byteOffset + Self.labelByteCount)
+    }
+
+    /// The ranges of a volume directory that are in the files of thick disks.
+    private struct DiskFileMap: Decodable {
+        struct File: Decodable {
+            var id: String
+            var ranges: [Range<UInt64>]
+        }
+        var files: [File]
     }
 }

@@ -11,6 +11,8 @@ public enum DiskAttachment: Hashable, Sendable {
     case nbd(socket: String, export: String, passesDiscards: Bool = false)
     /// The host has a block device that is the disk, and that the machine user may open.
     case device(path: String)
+    /// A regular file that contains exactly the disk, and that the VM's user may open.
+    case file(path: String)
     /// The host has the shared disk as a block device that the machine user may open.
     case hostDevice(path: String, extent: Extent)
     /// Reads from the first attachment, and writes to both. A write or flush fails unless both complete it.
@@ -160,9 +162,11 @@ extension DiskAttachment {
                 ],
                 byteCount.map { whole.adding("size", .number($0)) } ?? whole,
             ]
-        case .device(let path):
+        case .device(let path), .file(let path):
             let whole: OptionValue = ["driver": "raw", "node-name": .text(node), "file": .text(lower)]
-            return [Self.device(lower, path), byteCount.map { whole.adding("size", .number($0)) } ?? whole]
+            return [
+                Self.device(lower, path, isFile: self == .file(path: path)), byteCount.map { whole.adding("size", .number($0)) } ?? whole,
+            ]
         case .hostDevice(let path, let extent): return [Self.device(lower, path), Self.slice(node, of: lower, extent, byteCount)]
         case .mirror(let source, let copy):
             // After a read error, `quorum` would read from the copy, which may be incomplete.
@@ -195,9 +199,9 @@ extension DiskAttachment {
     }
 
     /// QEMU locks whole files, and other machines have other extents of a shared disk; the ownership record guards the extent.
-    private static func device(_ node: String, _ path: String) -> OptionValue {
+    private static func device(_ node: String, _ path: String, isFile: Bool = false) -> OptionValue {
         [
-            "driver": "host_device", "node-name": .text(node), "filename": .text(path), "locking": "off", "aio": "native",
+            "driver": isFile ? "file" : "host_device", "node-name": .text(node), "filename": .text(path), "locking": "off", "aio": "native",
             "cache": ["direct": true, "no-flush": false],
         ]
     }

@@ -49,6 +49,7 @@ public struct IncompleteAllotment: Error, CustomStringConvertible {
     public var allotment: Allotment
     public var cause: any Error
     public var description: String { "\(cause)" }
+    public init(allotment: Allotment, cause: any Error) { (self.allotment, self.cause) = (allotment, cause) }
 }
 
 extension ClusterSharedVolume {

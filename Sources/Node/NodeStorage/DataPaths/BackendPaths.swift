@@ -56,7 +56,7 @@ package final class BackendPaths: Sendable {
 
     /// Whether a VM on this node has data of a backend disk open.
     func isOpenInVM(_ id: DiskID) -> Bool {
-        !folder(of: id).allExports().isEmpty || (entries[id]?.path as? DirectDiskPath)?.hasDevices == true
+        !folder(of: id).allExports().isEmpty || (entries[id]?.path as? DirectDiskPath)?.isOpenInVM == true
     }
 
     /// Calls the listener when a path, also a later one, is fenced or admitted again.
@@ -111,7 +111,7 @@ package final class BackendPaths: Sendable {
 
     private func makePath(_ id: DiskID, _ backend: DiskBackend) throws -> any DiskPath {
         let process = try DataPathProcess(backendIn: folder(of: id), backend, host: host, logger: logger)
-        guard let local = backend.local, DirectDiskPath.isAvailable else { return process }
+        guard let local = backend.local else { return process }
         return DirectDiskPath(id, path: local.path, process: process, logger: logger)
     }
 

@@ -22,7 +22,7 @@ extension StorageAccess {
         let exports = try exports(of: machine, images: images)
         var attachments: [String: DiskAttachment] = [:]
         if dataPath != nil {
-            attachments = try await open(exports, of: machine.definition.id, for: user).current
+            attachments = try await open(exports, of: machine, for: user).current
         } else {
             // Nothing grows there.
             for (name, export) in exports { attachments[name] = try await attachment(of: export.extents[0]) }
@@ -66,13 +66,13 @@ extension StorageAccess {
                 exports[disk]?.copy = move.extents
             }
         }
-        return try await open(exports, and: others, of: machine.definition.id, for: user)
+        return try await open(exports, and: others, of: machine, for: user)
     }
 
     /// Ends QEMU's access to disks and images on the data paths that they have left. QEMU must have closed them.
     package func revokeOtherLocations(of machine: VirtualMachine, for user: MachineUser, images: [ImageName: LibraryImage]) async throws {
         let exports = try exports(of: machine, images: images)
-        _ = try await open(exports, of: machine.definition.id, for: user)
+        _ = try await open(exports, of: machine, for: user)
         for (name, export) in exports where pathID(of: export.disk) != .san {
             try await (dataPath as? KernelDiskPath)?.removeDevice(of: name, machine: machine.definition.id)
         }
@@ -82,7 +82,7 @@ extension StorageAccess {
     ///
     /// - Parameter others: Each is on another path than the export of the same name.
     private func open(
-        _ exports: [String: DataPathExport], and others: [String: DataPathExport] = [:], of machine: UUID, for user: MachineUser
+        _ exports: [String: DataPathExport], and others: [String: DataPathExport] = [:], of machine: VirtualMachine, for user: MachineUser
     ) async throws -> MoveAttachments {
         await backends?.addMissing()
         let extents = exports.values.flatMap { $0.extents + ($0.copy ?? []) } + others.values.flatMap(\.extents)
@@ -90,13 +90,20 @@ extension StorageAccess {
             try await rescanIfNeeded(disk, for: extents)
         }
         var attachments = MoveAttachments()
+        let (vm, thick) = (machine.definition.id, Set(machine.definition.disks.filter { $0.isThin != true }.map(\.name)))
         for (id, path) in paths {
             let own = exports.filter { pathID(of: $0.value.disk) == id }
             let all = own.merging(others.filter { pathID(of: $0.value.disk) == id }) { first, _ in first }
             if all.isEmpty {
-                try path.close(machine)
+                try path.close(vm)
             } else {
-                for (name, attachment) in try await path.open(all, of: machine, for: user.userID) {
+                let opened =
+                    if let direct = path as? DirectDiskPath {
+                        try await direct.open(all, thick: thick, of: vm, for: user.userID)
+                    } else {
+                        try await path.open(all, of: vm, for: user.userID)
+                    }
+                for (name, attachment) in opened {
                     if own[name] != nil { attachments.current[name] = attachment } else { attachments.other[name] = attachment }
                 }
             }

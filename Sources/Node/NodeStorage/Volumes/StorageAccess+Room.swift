@@ -33,12 +33,16 @@ extension StorageAccess {
             do {
                 let allotment = try await reclaiming(on: volume.disk.id, in: registry) {
                     try await volume.allot(requests, to: definition.id, owner: request.owner) {
-                        try await registry.use(of: volume.disk.id, besides: definition.id)
+                        try await unavailableSpace(on: volume, besides: definition.id, in: registry)
                     } commit: { allotment in
                         try await registry.add(
                             Self.machine(definition, allotment), allotment.record,
                             requiresUniqueIPAddresses: request.requiresUniqueIPAddresses == true)
                     }
+                }
+                let thick = zip(definition.disks, allotment.extents).filter { $0.0.isThin != true }.map(\.1.extent)
+                do { try await createDiskFiles(for: thick, on: volume) } catch {
+                    throw IncompleteAllotment(allotment: allotment, cause: error)
                 }
                 return Self.machine(definition, allotment)
             } catch let failure as IncompleteAllotment {

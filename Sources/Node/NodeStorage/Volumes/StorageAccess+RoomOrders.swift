@@ -54,11 +54,13 @@ extension StorageAccess {
         let room = disks.filter { name in machine.extents(of: name).first.map { $0.disk != volume.disk.id || sizes[name] != nil } ?? false }
             .map { ($0, sizes[$0] ?? machine.room(of: $0)) }
         guard !room.isEmpty else { return machine }
-        return try await give(Dictionary(room) { first, _ in first }, on: volume, to: name, in: registry) { machine, extents in
+        let moving = try await give(Dictionary(room) { first, _ in first }, on: volume, to: name, in: registry) { machine, extents in
             var machine = machine
             machine.moves = extents.mapValues { DiskMove(extents: [$0]) }
             return machine
         }
+        try await createDiskFiles(for: machine.thickDisks(afterMoveWith: sizes).flatMap { moving.moves?[$0]?.extents ?? [] }, on: volume)
+        return moving
     }
 
     private func machine(_ name: VMName, in registry: any MachineRegistry) async throws -> VirtualMachine {
@@ -98,7 +100,7 @@ extension StorageAccess {
     ) async throws -> [NamedExtent] {
         try await reclaiming(on: volume.disk.id, in: registry) {
             // All that the same machine has already counts, too.
-            try await volume.give(requests, besides: { try await registry.use(of: volume.disk.id, besides: UUID()) }, commit: commit)
+            try await volume.give(requests, besides: { try await self.unavailableSpace(on: volume, in: registry) }, commit: commit)
         }
     }
 

@@ -12,8 +12,9 @@ extension StorageAccess {
     /// - Returns: nil if the volume has no space to spare.
     package func spoolSpace(upTo byteCount: UInt64, on id: DiskID, in registry: any MachineRegistry) async throws -> StoredBytes? {
         try await untilNotTaken { () async throws -> StoredBytes? in
-            guard let use = try await registry.use(of: id, besides: UUID()) else { return nil }
+            guard await registry.state != nil else { return nil }
             let volume = try await self.volume(id)
+            guard let use = try await unavailableSpace(on: volume, in: registry) else { return nil }
             let free = try await volume.freeExtents(besides: use)
             guard let run = free.max(by: { $0.byteCount < $1.byteCount }) else { return nil }
             let spare = SpoolBudget.volumeBytes(freeBytes: free.reduce(0) { $0 + $1.byteCount }, totalBytes: volume.disk.byteCount)

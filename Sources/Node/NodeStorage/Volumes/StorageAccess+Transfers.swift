@@ -48,7 +48,7 @@ extension StorageAccess {
         case .deletedDisk:
             let disk = volume.disk.id
             _ = try await suspendingDiscards(on: disk, in: registry) { _ in
-                try await volume.give([request], besides: { try await registry.use(of: disk, besides: UUID()) }, commit: commit)
+                try await volume.give([request], besides: { try await self.unavailableSpace(on: volume, in: registry) }, commit: commit)
             }
         }
     }
