@@ -4,7 +4,7 @@
 # Uses the running hosts of `kvm.sh cluster`, on which no other VM should run. In each of RUNS runs (default: 3), the sides boot the same guest in
 # random order, on the same extent of the same LUN. Both measure its load, and in the first MIGRATIONS runs (default: 2) also a live migration.
 # apusd and libvirtd run all the time. With an argument it measures only that side and keeps the other side's last results. Needs root.
-# STORAGE=local compares the volume of `single.sh --bench` with a preallocated raw file on the same file system.
+# STORAGE=local compares a thick disk in the volume directory of `single.sh --bench` with a preallocated raw file on the same file system.
 # shellcheck source=Lab/hosts/kvm-common.sh
 . "$(dirname "$(realpath "$0")")/kvm-common.sh"
 KEEP=1
@@ -191,8 +191,8 @@ done
 step "done"
 if [ "$storage" = local ]; then
   for operation in read write; do
-    for depth in 1 32; do row "local-disk-$operation-$depth" IOPS "$operation$depth" "libvirt, raw file" "ratio >= 0.9"; done
-    row "local-disk-$operation-sequential" MB/s "${operation}MB" "libvirt, raw file" "ratio >= 0.9"
+    for depth in 1 32; do row "local-disk-$operation-$depth" IOPS "$operation$depth" "libvirt, raw file" "ratio >= 0.95"; done
+    row "local-disk-$operation-sequential" MB/s "${operation}MB" "libvirt, raw file" "ratio >= 0.95"
   done
   exit
 fi

@@ -1,11 +1,11 @@
 #!/bin/bash
 # single.sh [--bench] [PACKAGE.deb...] - tests one emulated host without a SAN as a new user would: installation, `apus init`, a VM, a reboot,
-# a power cut, a move to a block device, and a purge. --bench also compares the volume with a raw file under libvirt, which needs release
-# packages, including apus-lab. Needs root. KEEP=1 keeps the host.
+# a power cut, moves to a file and to a block device, and a purge. --bench also compares the volume with a raw file under libvirt, which
+# needs release packages, including apus-lab. Needs root. KEEP=1 keeps the host.
 # shellcheck source=Lab/hosts/kvm-common.sh
 . "$(dirname "$(realpath "$0")")/kvm-common.sh"
 nodes=(n1) variant=() packages=() lab_package=
-volume=/var/lib/apus-volumes/local.img
+volume=/var/lib/apus-volumes/local
 if [ "${1:-}" = --bench ]; then variant=(--kvm); export APUS_HOSTS_MEMORY=${APUS_HOSTS_MEMORY:-2560}; shift; fi
 [ $# != 0 ] || set -- "$here"/../../build-packages/${DEBIAN:+$DEBIAN/}{,lab/}*.deb
 for package; do
@@ -25,15 +25,27 @@ network() { on n1 60 "ip -brief link; ip -brief -4 address; ip route"; }
 boot_id() { on n1 20 "cat /proc/sys/kernel/random/boot_id"; }
 has_rebooted() { local id; id=$(boot_id) && [ "$id" != "$1" ]; }
 
-# check_vm BOOTS DISK - checks that the guest writes through a kernel device, and that DISK has all records of that many boots.
+# has_device VM - whether the QEMU of a VM has a block device open.
+has_device() {
+  local pid
+  pid=$(vm_field "$1" processID) && prints "/proc/$pid/fd/" "find -L /proc/$pid/fd -maxdepth 1 -type b"
+}
+
+# check_vm BOOTS VOLUME - checks that the guest writes through its own file or a kernel device, and that VOLUME has all records of that many boots.
 check_vm() {
-  local pid offset journal
+  local pid disk=$2 offset=0 journal
   eventually 240 "the guest writes" goes_on n1
-  pid=$(vm_field tick processID) || die "cannot find the QEMU process"
-  offset=$(vm_field tick byteOffset) || die "cannot find the disk of the VM"
-  prints "/proc/$pid/fd/" "find -L /proc/$pid/fd -maxdepth 1 -type b" || die "QEMU does not use the direct path"
-  # The volume starts after a label of 1 MiB.
-  journal=$(on n1 60 "dd if=$2 bs=1M skip=$((offset + 1048576)) count=4 iflag=direct,skip_bytes status=none" | "$here/guest/journal.sh") \
+  if [ "$2" = $volume ]; then
+    pid=$(vm_field tick processID) || die "cannot find the QEMU process"
+    disk=$(on n1 60 "readlink /proc/$pid/fd/* | grep '^$volume/'") || die "QEMU does not use the file of its disk"
+    [[ $disk == $volume/disks/*.raw && $disk != *$'\n'* ]] || die "QEMU has other files of the volume open: $disk"
+  else
+    has_device tick || die "QEMU does not use the direct path"
+    offset=$(vm_field tick byteOffset) || die "cannot find the disk of the VM"
+    # The volume starts after a label of 1 MiB.
+    offset=$((offset + 1048576))
+  fi
+  journal=$(on n1 60 "dd if=$disk bs=1M skip=$offset count=4 iflag=direct,skip_bytes status=none" | "$here/guest/journal.sh") \
     || die "the journal of the guest is damaged"
   echo "$journal"
   [[ $journal == *" of $1 boots"* ]] || die "the journal does not have the records of $1 boot(s)"
@@ -61,6 +73,13 @@ start_tick
 check_vm 1 $volume
 prints "A single server has no failover" "apus cluster status" || die "the status does not mention the missing failover"
 
+step "a thin disk in the directory uses a kernel device"
+echo '{name: thin, memory: 64 MiB, cpu: Nehalem, disks: [{name: root, size: 16 MiB, thin: true}]}' >"$share/thin.yaml"
+on n1 300 "apus vm create /srv/share/thin.yaml --image /srv/share/guest.img && apus vm start thin" || die "cannot start the VM"
+eventually 240 "the second guest writes" goes_on n1 thin
+has_device thin || die "QEMU does not use the direct path"
+on n1 300 "apus vm stop thin --force && apus vm delete thin --yes --purge" || die "cannot delete the VM"
+
 step "rebooting"
 before=$(boot_id)
 # The reboot can close the connection before the command returns.
@@ -84,12 +103,16 @@ if [ ${#variant[@]} != 0 ]; then
   on n1 300 "apus vm delete bench --yes --purge && apus vm resume tick" || die "cannot clean up after the benchmark"
 fi
 
+step "moving the running VM to a file"
+on n1 600 "apus disk add local $volume.img --size 256M --label file && apus disk drain local --to file" || die "cannot drain the volume"
+check_vm 3 $volume.img
+
 step "moving the running VM to a block device"
 device=$(on n1 60 "truncate -s 256M /root/disk && losetup --find --show /root/disk") || die "cannot create a loop device"
-on n1 600 "apus disk add local $device --label disk && apus disk drain local --to disk" || die "cannot drain the volume"
+on n1 600 "apus disk add local $device --label disk && apus disk drain file --to disk" || die "cannot drain the volume"
 check_vm 3 "$device"
 
 step "destroying the cluster and purging the package"
 on n1 600 "apus vm stop tick --force && apus cluster destroy n1 --yes && dpkg --purge apus-node" || die "cannot remove Apus"
-on n1 60 "[ -s $volume ] && [ ! -e /var/lib/apus ]" || die "the purge must remove the state directory and keep the volume"
+on n1 60 "[ -s $volume/volume.img ] && [ ! -e /var/lib/apus ]" || die "the purge must remove the state directory and keep the volume"
 step "done"

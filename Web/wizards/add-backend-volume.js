@@ -25,7 +25,7 @@ export const CephFields = ({ access, set, keyHint }) => together(
     label: 'Key', hint: keyHint, value: access.key, set: key => set({ ...access, key }), attributes: { type: 'password', autoComplete: 'new-password' },
   }))
 
-/** Creates or attaches a volume in a file or on a block device. */
+/** Creates or attaches a volume in a directory, in a file or on a block device. */
 export function AddLocalVolume() {
   const isSingle = useCluster().nodes.size <= 1
   const [path, setPath] = useState('')
@@ -33,8 +33,8 @@ export function AddLocalVolume() {
     title: 'Add local volume', kind: 'local', source: { path: path.trim() }, isReady: isSingle && path.trim().startsWith('/'),
     text: isSingle ? 'Only this node can access a local volume. You must drain and remove it before you add a node.'
       : 'A local volume needs a cluster of one node. Add a volume on Ceph or on a SAN instead.',
-    sizeHint: 'The size of a new file. Leave it empty for a block device or an existing volume.',
-    fields: h(TextField, { label: 'Path', hint: 'The absolute path of a file or an empty block device.', value: path, set: setPath }),
+    sizeHint: 'The size of a new volume. Leave it empty for a block device or an existing volume.',
+    fields: h(TextField, { label: 'Path', hint: 'The absolute path of an empty directory, a file or an empty block device.', value: path, set: setPath }),
   })
 }
 

@@ -2,7 +2,8 @@ import ClusterModel
 
 extension Endpoints {
     public static let addLocalVolume = Endpoint<AddLocalVolumeRequest, SharedDiskStatus>(
-        .post, "/v1/disks/local", "Create or attach a volume in a local file or block device", for: .operators, role: .administrator,
+        .post, "/v1/disks/local", "Create or attach a volume in a local directory, file or block device", for: .operators,
+        role: .administrator,
         deadline: .seconds(600), task: { request, _ in "Adding volume \(request.label)" })
     public static let addCephVolume = Endpoint<AddCephVolumeRequest, SharedDiskStatus>(
         .post, "/v1/disks/ceph", "Create or attach a volume on a Ceph RBD image", for: .operators, role: .administrator,

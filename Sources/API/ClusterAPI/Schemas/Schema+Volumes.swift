@@ -18,7 +18,7 @@ extension RBDImage: Described {
 extension AddLocalVolumeRequest: Described {
     public static var notes: [String: Note] {
         [
-            "path": "Absolute path of a file or block device on the node.",
+            "path": "Absolute path of a directory, file or block device on the node.",
             "byteCount": "Size of a new file. Absent for a block device or an existing volume.",
         ]
     }

@@ -17,17 +17,19 @@ struct AddVolume: AsyncParsableCommand {
 
     struct Local: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Add a volume in a file or on an empty block device.",
+            abstract: "Add a volume in an empty directory, in a file or on an empty block device.",
             discussion: """
                 A local volume needs a cluster of one node. If the path already contains a volume, the command attaches it. \
-                Use it also after you have moved the file or device of a volume.
+                Use it also after you have moved the directory, file or device of a volume. Thick disks are faster in a directory than \
+                in a file.
 
                 EXAMPLES
+                  apus disk add local /srv/data --size 200G --label data
                   apus disk add local /srv/data.img --size 200G --label data
                   apus disk add local /dev/nvme1n1 --label fast
                 """)
-        @Argument(help: "The absolute path of the file or block device on the node.", completion: .file()) var path: String
-        @Option(help: "Create a file of this size, such as 200G.", transform: AddVolume.parseSize) var size: UInt64?
+        @Argument(help: "The absolute path of the directory, file or block device on the node.", completion: .file()) var path: String
+        @Option(help: "Create a volume of this size, such as 200G.", transform: AddVolume.parseSize) var size: UInt64?
         @Option(help: "Set the volume label.") var label: String
         @OptionGroup var connection: ConnectionOptions
 

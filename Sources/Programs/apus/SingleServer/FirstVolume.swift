@@ -7,12 +7,15 @@ import Foundation
 /// Selects and checks the location and size of the volume of `apus init`.
 enum FirstVolume {
     /// Outside the state directory, which a purge of the package deletes.
-    static let defaultPath = "/var/lib/apus-volumes/local.img"
+    static let defaultPath = "/var/lib/apus-volumes/local"
+    /// The default of earlier versions. A server that has this file keeps using it.
+    private static let previousDefaultPath = defaultPath + ".img"
 
     /// Returns nil if the cluster already has the requested volume.
     static func request(for options: InitCommand, existing: [DiskID: String]) async throws -> AddLocalVolumeRequest? {
         guard existing.isEmpty || options.volume != nil || options.size != nil || options.label != nil else { return nil }
-        let path = URL(fileURLWithPath: options.volume ?? defaultPath).standardized.path
+        let fallback = FileManager.default.fileExists(atPath: previousDefaultPath) ? previousDefaultPath : defaultPath
+        let path = URL(fileURLWithPath: options.volume ?? fallback).standardized.path
         let found = try await LocalDiskStore.identify(at: path)
         if let found, let size = options.size, size != found.byteCount {
             throw CommandFailure(
@@ -26,10 +29,20 @@ enum FirstVolume {
         }
         var request = AddLocalVolumeRequest(path: path, label: options.label ?? "local", byteCount: nil)
         guard found == nil else { return request }
-        let isNewFile = !FileManager.default.fileExists(atPath: path) && !path.hasPrefix("/dev/")
-        request.byteCount = try options.size ?? (isNewFile ? defaultSize(at: path, freeBytes: freeBytes(at: path)) : nil)
+        var isDirectory: ObjCBool = false
+        let exists = FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory)
+        let needsSize = (!exists || isDirectory.boolValue) && !path.hasPrefix("/dev/")
+        request.byteCount = try options.size ?? (needsSize ? defaultSize(at: path, freeBytes: freeBytes(at: path)) : nil)
         try await LocalDiskStore.check(at: path, byteCount: request.byteCount)
         return request
+    }
+
+    /// Creates the default directory, because the node creates a file at a path that does not exist. The users of VMs must enter it.
+    static func prepare(_ request: AddLocalVolumeRequest) throws {
+        guard request.path == defaultPath else { return }
+        for path in [(defaultPath as NSString).deletingLastPathComponent, defaultPath] where !FileManager.default.fileExists(atPath: path) {
+            try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o755])
+        }
     }
 
     /// Half of the free space, in whole GiB. The host needs the rest for images, and to buffer backups and replication.

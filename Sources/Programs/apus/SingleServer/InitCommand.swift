@@ -28,10 +28,11 @@ struct InitCommand: AsyncParsableCommand {
     @Option(help: "Set the address for incoming migration traffic. (default: --address)") var migrationAddress: String?
     @Option(
         help: ArgumentHelp(
-            "Create the volume in this file or on this empty disk. (default: \(FirstVolume.defaultPath))", valueName: "path"),
+            "Create the volume in this empty directory, new file or empty disk. (default: \(FirstVolume.defaultPath))", valueName: "path"),
         completion: .file())
     var volume: String?
-    @Option(help: "Set the size of a new volume file. (default: half of the free space)", transform: AddVolume.parseSize) var size: UInt64?
+    @Option(help: "Set the size of a new volume in a directory or file. (default: half of the free space)", transform: AddVolume.parseSize)
+    var size: UInt64?
     @Option(help: "Set the volume label. (default: local)") var label: String?
     @Option(help: "Set the name of the administrator. (default: admin)", transform: parseUserName) var user: UserName?
     @OptionGroup var password: PasswordOptions
@@ -76,7 +77,10 @@ struct InitCommand: AsyncParsableCommand {
         }
         if let name = plan.cluster { try await server.createCluster(name) }
         var hasOldVMs = false
-        if let request = plan.volume { hasOldVMs = try await client.call(Endpoints.addLocalVolume, body: request).volumeState == .unused }
+        if let request = plan.volume {
+            try FirstVolume.prepare(request)
+            hasOldVMs = try await client.call(Endpoints.addLocalVolume, body: request).volumeState == .unused
+        }
         let url = try await client.call(Endpoints.doors).first?.url
         // This is the last step that can fail, so that a generated password is always shown.
         let generated = plan.user != nil && chosen == nil && !password.host ? Self.randomPassword() : nil
