@@ -150,7 +150,8 @@ extension ConfigurationLog {
     }
     /// Whether the nodes that follow the epoch are no majority without it.
     private func isWitnessNeeded(_ session: LogSession) -> Bool {
-        LogSession.lacking(log.votes.tables(committed: committed), nodes: session.acknowledged.keys, witnessID: nil) != nil
+        // The holder evaluates this for every message, so it builds no collections.
+        tables.contains { table in session.acknowledged.keys.reduce(0) { $0 + (table.nodes[$1] ?? 0) } < table.majority }
     }
     private mutating func write(_ image: ReplicaImage) {
         let token = token()

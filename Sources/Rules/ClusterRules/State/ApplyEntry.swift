@@ -83,7 +83,8 @@ private struct MembershipParts {
     var witness: Witness
     var key: Secret?
     var token: Duration
-    var hasMigrationLink: Bool
+    var level: Int?
+    var resilience: ResilienceSettings?
 
     init(of state: ClusterState) {
         nodes = state.nodes
@@ -91,15 +92,23 @@ private struct MembershipParts {
         witness = state.witness.witness
         key = state.corosyncKey
         token = state.tokenTimeout
-        hasMigrationLink = state.hasMigrationLink
+        level = state.level
+        resilience = state.quorum.resilience
+    }
+
+    /// Compares the addresses of all nodes, so it is evaluated only for an entry that changes one of its inputs.
+    private var hasMigrationLink: Bool {
+        var state = ClusterState()
+        (state.nodes, state.level, state.quorum.resilience) = (nodes, level, resilience)
+        return state.hasMigrationLink
     }
 
     /// Whether the file says something else now. Most entries touch none of it, which is told at once.
     func differ(from other: MembershipParts) -> Bool {
-        votes.nodes != other.votes.nodes || votes.witness != other.votes.witness || witness != other.witness || key != other.key
-            || token != other.token || hasMigrationLink != other.hasMigrationLink
-            || (nodes != other.nodes
-                && (nodes.mapValues(\.addresses.rings) != other.nodes.mapValues(\.addresses.rings)
-                    || nodes.mapValues(\.name) != other.nodes.mapValues(\.name)))
+        if votes.nodes != other.votes.nodes || votes.witness != other.votes.witness { return true }
+        if witness != other.witness || key != other.key || token != other.token { return true }
+        if nodes == other.nodes, level == other.level, resilience == other.resilience { return false }
+        return hasMigrationLink != other.hasMigrationLink || nodes.mapValues(\.addresses.rings) != other.nodes.mapValues(\.addresses.rings)
+            || nodes.mapValues(\.name) != other.nodes.mapValues(\.name)
     }
 }
