@@ -89,6 +89,7 @@ let package = Package(
         .systemLibrary(name: "CCeph", path: "Sources/Clients/C/CCeph", providers: [.apt(["librados-dev", "librbd-dev"])]),
         .systemLibrary(name: "CEpoll", path: "Sources/Clients/C/CEpoll"),
         .systemLibrary(name: "CISCSI", path: "Sources/Clients/C/CISCSI", providers: [.apt(["libiscsi-dev"])]),
+        .systemLibrary(name: "CMalloc", path: "Sources/Clients/C/CMalloc"),
         .systemLibrary(name: "CNBD", path: "Sources/Clients/C/CNBD", providers: [.apt(["libnbd-dev"])]),
         .systemLibrary(name: "COpenSSL", path: "Sources/Clients/C/COpenSSL", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CZlib", path: "Sources/Clients/C/CZlib", providers: [.apt(["zlib1g-dev"])]),
@@ -328,8 +329,8 @@ let package = Package(
         program(
             "Sources/Programs/apusd",
             [
-                "ClusterAPI", "ClusterModel", "ISCSI", "Membership", "NodeContext", "NodeIdentity", "NodeServer", "NodeService",
-                "NodeValidation",
+                "CMalloc", "ClusterAPI", "ClusterModel", "Executors", "ISCSI", "Membership", "NodeContext", "NodeIdentity", "NodeServer",
+                "NodeService", "NodeValidation",
                 argumentParser,
                 lifecycle, logging,
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),

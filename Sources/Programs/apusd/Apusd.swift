@@ -36,6 +36,7 @@ struct Apusd: AsyncParsableCommand {
     var check = false
 
     func run() async throws {
+        HeapTrimmer.releaseFreedMemory()
         LoggingSystem.bootstrap { label in StructuredLogHandler(label: label) }
         var logger = Logger(label: "apusd")
         logger.logLevel = logLevel.level
@@ -99,7 +100,7 @@ struct Apusd: AsyncParsableCommand {
             refusal: { [context] holder in context?.refusal(of: holder) },
             onListening: { [logger] _ in logger.notice("ready", metadata: ["socket": "\(configuration.directories.apiSocket)"]) })
         var services: [ServiceGroupConfiguration.ServiceConfiguration] = [
-            .init(service: node), .init(service: validation), .init(service: server),
+            .init(service: node), .init(service: validation), .init(service: server), .init(service: HeapTrimmer()),
         ]
         if let settings = context?.settings,
             let console = try Self.console(of: node, routes, settings, showing: identity, logger)
