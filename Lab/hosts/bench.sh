@@ -117,6 +117,7 @@ write_domain() {
     <cmdline>$command_line</cmdline>
   </os>
   <features><acpi/><smm state='off'/><vmport state='off'/></features>
+  <pm><suspend-to-mem enabled='no'/><suspend-to-disk enabled='no'/></pm>
   <cpu mode='custom' match='exact' check='none'><model fallback='forbid'>Nehalem</model></cpu>
   <devices>
     <disk type='$disk_type' device='disk' model='virtio-non-transitional'>

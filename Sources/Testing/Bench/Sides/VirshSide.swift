@@ -191,6 +191,7 @@ struct VirshSide: Side {
                 <cmdline>\(LabGuest.commandLine(options: shape.options))</cmdline>
               </os>
               <features><acpi/><smm state='off'/><vmport state='off'/>\(hypervisor.features)</features>
+              <pm><suspend-to-mem enabled='no'/><suspend-to-disk enabled='no'/></pm>
               <cpu mode='custom' match='exact' check='none'>
                 <model fallback='forbid'>\(GuestShape.cpuModel)</model>
                 <topology sockets='1' cores='\(shape.queues)' threads='1'/>
