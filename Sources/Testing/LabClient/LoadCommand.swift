@@ -13,7 +13,13 @@ struct LoadCommand: ParsableCommand {
             """)
 
     @Argument(help: "IPv4 address.") var address: String
-    @Option(help: "Duration of each of the nine measurements.") var seconds: Double = 2
+    @Option(help: "Duration of each measurement.") var seconds: Double = 2
+    @Option(help: "Take only this measurement. You can repeat the option. (default: all)") var only: [Measurement] = []
+
+    /// The keys of the output, in the order of measurement.
+    enum Measurement: String, CaseIterable, ExpressibleByArgument {
+        case receiveMbit, sendMbit, requests, write1, write32, writeMB, read1, read32, readMB
+    }
 
     func validate() throws {
         guard seconds >= 0.01, seconds <= 60 else { throw ValidationError("--seconds must be 0.01 to 60") }
@@ -22,14 +28,24 @@ struct LoadCommand: ParsableCommand {
     func run() throws {
         _ = signal(SIGPIPE, SIG_IGN)
         var result: [String: Double] = [:]
-        result["receiveMbit"] = try receiveRate() * 8 / 1e6
-        result["sendMbit"] = try sendRate() * 8 / 1e6
-        result["requests"] = try requestRate(connectionCount: 16)
-        for operation in ["write", "read"] {
-            for depth in [1, 32] { result["\(operation)\(depth)"] = try diskRate(operation, depth: depth) }
-            result["\(operation)MB"] = try diskRate("seq" + operation, depth: 4) * Double(1 << 20) / 1e6
+        for measurement in Measurement.allCases where only.isEmpty || only.contains(measurement) {
+            result[measurement.rawValue] = try rate(measurement)
         }
         try printJSON(result.mapValues { ($0 * 10).rounded() / 10 })
+    }
+
+    private func rate(_ measurement: Measurement) throws -> Double {
+        switch measurement {
+        case .receiveMbit: try receiveRate() * 8 / 1e6
+        case .sendMbit: try sendRate() * 8 / 1e6
+        case .requests: try requestRate(connectionCount: 16)
+        case .write1: try diskRate("write", depth: 1)
+        case .write32: try diskRate("write", depth: 32)
+        case .writeMB: try diskRate("seqwrite", depth: 4) * Double(1 << 20) / 1e6
+        case .read1: try diskRate("read", depth: 1)
+        case .read32: try diskRate("read", depth: 32)
+        case .readMB: try diskRate("seqread", depth: 4) * Double(1 << 20) / 1e6
+        }
     }
 
     /// Port of `Lab/guest/load.c`.
