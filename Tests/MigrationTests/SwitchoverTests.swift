@@ -7,12 +7,14 @@ import NodeClient
 import Testing
 
 extension MigrationTests {
-    /// No frame is lost when a node or the network is slow, or when the adapter has several queues.
+    /// No frame is lost when a node or the network is slow, or when the adapter is emulated or has several queues.
     @Suite(.serialized, .timeLimit(.minutes(4)))
     struct Switchovers {
         /// Sends datagrams to each port while `body` runs, and checks that all are answered.
-        private func withoutLoss(_ machine: MovingMachine, ports: [Int] = [7], _ body: () async throws -> Void) async throws {
-            let command = ["udp", machine.address.v4, "--interval-ms", "4"] + ProbeLimit.arguments
+        private func withoutLoss(
+            _ machine: MovingMachine, ports: [Int] = [7], limit: [String] = ProbeLimit.arguments, _ body: () async throws -> Void
+        ) async throws {
+            let command = ["udp", machine.address.v4, "--interval-ms", "4"] + limit
             let probes = try ports.map { try Probe(machine.lab, command + ["--port", "\($0)"], as: CounterReport.self) }
             try await Task.sleep(for: .milliseconds(400))
             try await body()
@@ -114,6 +116,23 @@ extension MigrationTests {
                 #expect(try await machine.record(of: migration, within: 60).owner == source)
                 try await expectBothQueues(machine, on: source)
                 _ = try await machine.ready()
+            }
+        }
+
+        @Test("An emulated adapter loses no frame in a live migration", arguments: AdapterModel.allCases.filter { $0 != .virtio })
+        func adapters(model: AdapterModel) async throws {
+            let stage = try Stage.get()
+            let firmware = try await stage.lab.guest(drivers: .all).directBoot(options: [])
+            var changed = MovingMachine(lab: stage.lab, clients: stage.clients, number: 57, guest: .linux)
+            changed.change = { ($0.firmware, $0.interfaces[0].effectiveModel) = (firmware, model) }
+            let machine = changed
+            try await machine.whileThere {
+                let source = try await machine.ready().node
+                // QEMU's vmxnet3 drops frames when the guest's receive ring is full, so the probe must not queue more than it holds.
+                try await withoutLoss(machine, limit: model == .vmxnet3 ? ["--max-unanswered", "100"] : ProbeLimit.arguments) {
+                    let record = try await machine.migrate(to: other(source))
+                    #expect(record.outcome == .completed, "\(record)")
+                }
             }
         }
 
