@@ -371,6 +371,7 @@ let package = Package(
             ["TestSupport", "ApplyRules", "ClusterAPI", "ClusterModel", "ClusterRules", "Manifests", "SeededRandom", "VMDefinitions"],
             exclude: ["fields.yaml"]),
         tests("VMImportTests", ["Checksums", "ClusterModel", "SeededRandom", "VMDefinitions", "VMImport"]),
+        tests("BenchTests", ["Bench", "SeededRandom"]),
         tests("DurableFilesTests", ["DurableFiles"]),
         tests("ExecutorsTests", ["Executors"]),
         tests("ProcessesTests", ["Processes"]),

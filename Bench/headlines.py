@@ -1,20 +1,54 @@
-"""The rows that the README and the chart show. The selection is fixed, so it does not depend on which side wins."""
+"""The rows of the published table, the README and the chart. The selection is fixed, so it does not depend on which side wins."""
 from dataclasses import dataclass
 
 from records import BenchError, Row
 
-# These rows compare Apus with libvirt.
-LABELS = {
-    "live-idle-512M": "Live migration, idle 512 MiB VM",
-    "live-1G-200M-at-50": "Live migration, busy 1 GiB VM",
-    "live-idle-512M-gap": "Client interruption, idle VM",
-    "live-echo-pause": "Migration pause, minimal guest",
-    "site-move-8G": "Site move, replicated 8 GiB VM",
-    "guest-net-receive": "Guest network, receive",
-    "guest-disk-read-32": "iSCSI reads, queue depth 32",
-    "guest-disk-write-1": "iSCSI writes, queue depth 1",
-}
-OVERLAP_NOTE = "† marks results whose interquartile ranges overlap, so the difference may be noise."
+
+@dataclass(frozen=True)
+class Entry:
+    name: str
+    title: str
+    is_headline: bool = False  # Whether the README and the chart show the row.
+    is_optional: bool = False  # Whether a complete run can lack the row.
+
+
+def gap_entries(benchmark: str, guest: str, is_headline: bool) -> list[Entry]:
+    """The longest client wait, followed by its two modes under libvirt."""
+    return [
+        Entry(f"{benchmark}-gap", f"Longest client wait, {guest}", is_headline),
+        Entry(f"{benchmark}-gap-short", "– pairs in which libvirt took less than 200 ms", is_optional=True),
+        Entry(f"{benchmark}-gap-long", "– pairs in which libvirt took 200 ms or more", is_optional=True),
+    ]
+
+
+def disk_entries(prefix: str, storage: str, headline: str) -> list[Entry]:
+    return [
+        Entry(f"{prefix}-disk-{verb}-{depth}", f"{storage}, 4 KiB {verb}s, queue depth {depth}", headline == f"{verb}-{depth}")
+        for verb in ("read", "write") for depth in (1, 32)
+    ]
+
+
+ENTRIES = [
+    Entry("live-idle-512M", "Live migration, idle 512 MiB VM", True),
+    Entry("live-1G-200M-at-50", "Live migration, busy 1 GiB VM", True),
+    *gap_entries("live-echo", "minimal guest", False),
+    *gap_entries("live-idle-512M", "Linux guest", True),
+    Entry("live-echo-pause", "Migration pause, minimal guest", True),
+    Entry("pause-with-devices", "Migration pause with a TPM and two thin disks"),
+    Entry("drain-8-machines", "Drain of eight VMs"),
+    Entry("guest-net-receive", "Guest network, receive", True),
+    Entry("guest-net-send", "Guest network, send"),
+    *disk_entries("guest", "iSCSI", "read-32"),
+    *disk_entries("ceph", "Ceph", ""),
+    *disk_entries("local", "Local file", "write-1"),
+    Entry("local-disk-read-sequential", "Local file, 1 MiB reads"),
+    Entry("local-disk-write-sequential", "Local file, 1 MiB writes"),
+    Entry("commit-1k-p50-etcd", "Configuration change, latency", True),
+    Entry("commit-64-writers", "Configuration changes, 64 writers"),
+    Entry("failover-witness-held-first-machine", "Power cut to the first running VM"),
+    Entry("apusd-wakeups", "Idle `apusd` with 20 VMs, wakeups"),
+    Entry("apusd-anonymous-memory", "Idle `apusd` with 20 VMs, anonymous memory"),
+]
 
 
 def number(value: float) -> str:
@@ -22,38 +56,25 @@ def number(value: float) -> str:
     return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
 
 
-def find(rows: list[Row], name: str) -> Row:
-    for row in rows:
-        if row["name"] == name:
-            return row
-    raise BenchError(f"The run lacks the row {name}, which the README needs. Continue the run with: make bench")
+def ours(row: Row) -> str:
+    return f"{number(row['ours'])} {row['unit']}"
 
 
-@dataclass(frozen=True)
-class Headline:
-    label: str
-    ours: str
-    peer: str
-    advantage: float  # Above 1 if Apus is better.
-    overlaps: bool  # Whether the interquartile ranges of the two sides overlap.
-
-    @property
-    def verdict(self) -> str:
-        factor = f"{max(self.advantage, 1 / self.advantage):.1f}"
-        if factor == "1.0":
-            return "about equal"
-        return f"{factor}× {'better' if self.advantage > 1 else 'worse'}{' †' if self.overlaps else ''}"
+def peer(row: Row) -> str:
+    return f"{number(row['peer']['median'])} {row['unit']} ({row['peer']['name']})" if "peer" in row else ""
 
 
-def headlines(rows: list[Row]) -> list[Headline]:
-    result = []
-    for name, label in LABELS.items():
-        row = find(rows, name)
-        ours, peer, unit = row["ours"]["median"], row["peer"]["median"], row["unit"]
-        if min(ours, peer) <= 0:
-            raise BenchError(f"The row {name} has a median that is not positive. Repeat its benchmark.")
-        advantage = peer / ours if unit in ("s", "ms") else ours / peer
-        sides = (row["ours"], row["peer"])
-        overlaps = max(side["lowerQuartile"] for side in sides) <= min(side["upperQuartile"] for side in sides)
-        result.append(Headline(label, f"{number(ours)} {unit}", f"{number(peer)} {unit}", advantage, overlaps))
-    return result
+def ratio(row: Row) -> str:
+    interval = "–".join(f"{end:.2f}" for end in row.get("interval", []))
+    return f"{row['ratio']:.2f}" + (interval and f" ({interval})") if "ratio" in row else ""
+
+
+def find(rows: dict[str, Row], name: str) -> Row:
+    if name not in rows:
+        raise BenchError(f"The run lacks the row {name}, which the README needs. Continue the run with: make bench")
+    return rows[name]
+
+
+def headlines(rows: dict[str, Row]) -> dict[str, Row]:
+    """Returns the rows of the README and the chart by title."""
+    return {entry.title: find(rows, entry.name) for entry in ENTRIES if entry.is_headline}

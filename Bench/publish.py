@@ -5,74 +5,79 @@ import sys
 from pathlib import Path
 
 from chart import chart
-from headlines import OVERLAP_NOTE, find, headlines, number
-from records import PUBLISHED, ROOT, RUNS, BenchError, Row, Run, Spread, load, reports, save, single_origin
+from headlines import ENTRIES, find, headlines, ours, peer, ratio
+from records import CONTROL, CONTROL_VERDICTS, PUBLISHED, ROOT, RUNS, BenchError, Row, Run
+from records import control_problem, load, reports, rows_by_name, save, single_origin
 
 PAGE, CHART, README = "Docs/performance.md", "Docs/pictures/performance.svg", "README.md"
 BEGIN, END = "<!-- begin: make bench-publish -->\n", "<!-- end: make bench-publish -->\n"
-HIGH_STEAL_PERCENT = 10
+UNPUBLISHED = "No benchmark run is published for this version. `make bench` measures Apus on your host."
 
 
 def table(header: list[str], rows: list[list[str]]) -> str:
     return "\n".join("| " + " | ".join(cell.replace("|", r"\|") for cell in row) + " |" for row in [header, ["---"] * len(header), *rows])
 
 
-def measurement(spread: Spread, unit: str) -> str:
-    low, high = number(spread["min"]), number(spread["max"])
-    return f"{number(spread['median'])} {unit}" + ("" if low == high else f" ({low}–{high})")
-
-
-def cells(row: Row) -> list[str]:
-    # apus-bench reports a fixed goal as a peer named "limit", which is not a measurement.
-    has_peer = row["peer"]["name"] != "limit"
+def cells(title: str, row: Row) -> list[str]:
+    outcome = "**missed**" if row.get("outcome") == "missed" else row.get("outcome")
     return [
-        f"`{row['name']}`",
-        str(row["runs"]),
-        measurement(row["ours"], row["unit"]),
-        f"{row['peer']['name']}: {measurement(row['peer'], row['unit'])}" if has_peer else "",
-        number(row["ratio"]) if has_peer and "ratio" in row else "",
-        row.get("goal", "").replace("<=", "≤").replace(">=", "≥"),
-        {True: "yes", False: "**no**", None: ""}[row.get("met")],
+        title + (f", {row['remark']}" if "remark" in row else ""),
+        ours(row),
+        peer(row),
+        ratio(row),
+        row.get("verdict", ""),
+        f"{row['goal']}: {outcome}" if "goal" in row else "",
+        str(row["runs"]) + (f" (+{row['rejected']} rejected)" if row["rejected"] else ""),
     ]
 
 
-def score(rows: list[Row]) -> str:
-    goals = [row["met"] for row in rows if "met" in row]
-    return f"Apus meets {sum(goals)} of the {len(goals)} performance goals that this run measured."
+def results(lines: list[list[str]]) -> str:
+    return table(["Measurement", "Apus", "Peer", "Ratio (95% interval)", "Verdict", "Goal", "Samples"], lines)
+
+
+def score(rows: dict[str, Row]) -> str:
+    outcomes: list[str | None] = [rows[entry.name].get("outcome") for entry in ENTRIES if entry.name in rows]
+    met, missed, undecided = (outcomes.count(outcome) for outcome in ("met", "missed", "undecided"))
+    return f"Of {met + missed + undecided} goals, {met} are met, {missed} are missed, and {undecided} are undecided."
 
 
 def caveats(run: Run) -> list[str]:
     groups = {
         "These benchmarks failed": [name for name, record in run.items() if record and not record["report"]],
         "These benchmarks were not run": [name for name, record in run.items() if not record],
-        f"Steal time exceeded {HIGH_STEAL_PERCENT}% during these benchmarks":
-            [name for name, report in reports(run).items() if report["stealPercent"] > HIGH_STEAL_PERCENT],
+        "These benchmarks ran more than once, and only the last result counts":
+            [name for name, record in run.items() if record and record["attempts"] > 1],
     }
     return [f"{title}: `{'`, `'.join(names)}`." for title, names in groups.items() if names]
 
 
-def page_paragraphs(run: Run, rows: list[Row], source: str) -> list[str]:
+def page_paragraphs(run: Run, rows: dict[str, Row], source: str) -> list[str]:
+    main = [
+        cells(entry.title, rows[entry.name]) if entry.name in rows else [entry.title, "not measured", "", "", "", "", ""]
+        for entry in ENTRIES if entry.name in rows or not entry.is_optional
+    ]
+    shown = {entry.name for entry in ENTRIES} | set(CONTROL_VERDICTS)
+    others = [cells(f"`{name}`", row) for name, row in rows.items() if name not in shown]
+    same, delayed = (f"{rows[name]['verdict']}, with a ratio of {ratio(rows[name])}" for name in CONTROL_VERDICTS)
+    minutes = sum(record["seconds"] for record in run.values() if record) / 60
     return [
-        f"{source} {score(rows)}",
-        "![Bar chart of where Apus is better and worse than libvirt. The table below has the values.](pictures/performance.svg)",
+        results(main),
+        f"{source} The run took {minutes:.0f} minutes. {score(rows)}",
+        f"**Controls.** libvirt compared with itself is {same}. With a planted delay of 15%, it is {delayed}.",
         *caveats(run),
-        "Each value is a median, with the range in parentheses. The ratio is Apus divided by the peer. "
-        "[Benchmarks](#benchmarks) defines the rows.",
-        table(["Name", "Runs", "Apus", "Peer", "Ratio", "Goal", "Met"], [cells(row) for row in rows]),
+        "![Bar chart of where Apus is better and worse than its peers. The table above has the values.](pictures/performance.svg)",
+        *([f"<details><summary>Other values of this run</summary>\n\n{results(others)}\n\n</details>"] if others else []),
     ]
 
 
-def readme_paragraphs(rows: list[Row], source: str) -> list[str]:
-    lost = find(rows, "live-idle-512M-lost")
-    held, taken = (number(find(rows, f"failover-witness-{case}-first-machine")["ours"]["median"]) for case in ("held", "taken"))
+def readme_paragraphs(rows: dict[str, Row], source: str) -> list[str]:
+    failover = find(rows, "failover-witness-held-first-machine")
+    lines = [[title, ours(row), peer(row), ratio(row), row["verdict"]] for title, row in headlines(rows).items()]
     return [
         f"**Performance.** {source}",
-        table(["Median", "Apus", "libvirt", "Apus is"], [[item.label, item.ours, item.peer, item.verdict] for item in headlines(rows)]),
-        f"{OVERLAP_NOTE} "
-        "In the site move, Apus sends only the changes since the last replication, and libvirt copies the whole disk. "
-        f"In its worst migration of the idle VM, Apus lost {number(lost['ours']['max'])} datagrams, and libvirt lost "
-        f"{number(lost['peer']['max'])}. After a host loses power, its first VM restarts in {held} s, or in {taken} s if that host "
-        f"held the witness disk. {score(rows)} See [all measurements]({PAGE}).",
+        table(["Median", "Apus", "Peer", "Ratio (95% interval)", "Apus is"], lines),
+        f"After one of two hosts loses power, its first VM runs again in {ours(failover)}, if the other host holds the witness disk. "
+        f"{score(rows)} See [all measurements]({PAGE}).",
     ]
 
 
@@ -89,7 +94,9 @@ def generate(root: Path, run: Run) -> dict[str, str]:
     origin = single_origin(run)
     if origin["changes"]:
         raise BenchError("The run measured uncommitted changes. Commit them, and run: make bench")
-    rows = [row for report in reports(run).values() for row in report["rows"]]
+    if problem := control_problem(run):
+        raise BenchError(f"{problem} The measurements cannot be trusted. Repeat the controls with: make bench ONLY={CONTROL}")
+    rows = rows_by_name(run)
     notes = "; ".join(sorted({note for report in reports(run).values() for note in report["notes"]}))
     notes = notes.replace("TCG", "emulated guests (TCG)")
     commit = origin["commit"][:8]
@@ -119,7 +126,11 @@ def publish(root: Path, path: Path | None) -> None:
 
 
 def check(root: Path) -> None:
-    for name, content in generate(root, load(root / PUBLISHED)).items():
+    if (root / PUBLISHED).exists():
+        files = generate(root, load(root / PUBLISHED))
+    else:
+        files = {name: with_section(root / name, [UNPUBLISHED]) for name in (PAGE, README)}
+    for name, content in files.items():
         if not (root / name).exists() or (root / name).read_text("utf-8") != content:
             raise BenchError(f"{name} is out of date. Run: make bench-publish RESULTS={PUBLISHED}")
 

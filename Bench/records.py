@@ -2,38 +2,40 @@
 import json
 import os
 from pathlib import Path
-from typing import NotRequired, TypedDict
+from typing import Literal, NotRequired, TypedDict
 
 ROOT = Path(__file__).resolve().parent.parent
 RUNS = "Bench/runs"
 PUBLISHED = "Bench/published.json"
+# The benchmark that checks the instrument, and the verdict that each of its rows must have.
+CONTROL = "control"
+CONTROL_VERDICTS = {"control-same": "level", "control-delayed": "behind"}
 
 
 class BenchError(Exception):
     """An error whose message names the cause and the remedy."""
 
 
-class Spread(TypedDict):
-    min: float
-    lowerQuartile: float
-    median: float
-    upperQuartile: float
-    max: float
-
-
-class Peer(Spread):
+class Peer(TypedDict):
     name: str
+    median: float
 
 
 class Row(TypedDict):
+    """apus-bench computes all statistics. The scripts only format them."""
     name: str
     unit: str
     runs: int
-    ours: Spread
-    peer: Peer
+    rejected: int
+    ours: float
+    peer: NotRequired[Peer]
     ratio: NotRequired[float]
+    interval: NotRequired[list[float]]
+    better: NotRequired[Literal["lower", "higher"]]
+    verdict: NotRequired[Literal["ahead", "level", "behind", "noisy"]]
     goal: NotRequired[str]
-    met: NotRequired[bool]
+    outcome: NotRequired[Literal["met", "missed", "undecided"]]
+    remark: NotRequired[str]
 
 
 class Origin(TypedDict):
@@ -54,10 +56,11 @@ class Report(TypedDict):
 class Record(TypedDict):
     origin: Origin
     seconds: int
+    attempts: int  # How often the benchmark has run. Only the last result is kept.
     report: Report | None  # None if the benchmark failed.
 
 
-# All benchmarks by name. The value is None until the benchmark has run.
+# The default benchmarks, and any others that were requested, by name. The value is None until the benchmark has run.
 Run = dict[str, Record | None]
 
 
@@ -85,6 +88,21 @@ def save(run: Run, path: Path) -> None:
 def reports(run: Run) -> dict[str, Report]:
     """Returns the reports of the benchmarks that succeeded."""
     return {name: record["report"] for name, record in run.items() if record and record["report"]}
+
+
+def rows_by_name(run: Run) -> dict[str, Row]:
+    return {row["name"]: row for report in reports(run).values() for row in report["rows"]}
+
+
+def control_problem(run: Run) -> str | None:
+    """Returns why the controls do not validate the run, or None if they do."""
+    rows = rows_by_name(run)
+    for name, expected in CONTROL_VERDICTS.items():
+        if name not in rows:
+            return f"The run lacks the control {name}."
+        if rows[name].get("verdict") != expected:
+            return f"The control {name} is {rows[name].get('verdict')}, but must be {expected}."
+    return None
 
 
 def single_origin(run: Run) -> Origin:

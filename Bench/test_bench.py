@@ -9,25 +9,27 @@ from unittest.mock import patch
 from xml.etree import ElementTree
 
 from chart import AXIS
-from headlines import LABELS
+from headlines import ENTRIES
 from publish import BEGIN, CHART, END, PAGE, README, check, publish
-from records import PUBLISHED, RUNS, BenchError, Peer, Report, Row, Spread, load, save
+from records import PUBLISHED, RUNS, BenchError, Peer, Report, Row, load, save
 from run import current_origin, run_benchmarks
 
 # The file NAME.hook injects a fault into the benchmark NAME.
 MOCK = """#!/bin/sh
 cd "$(dirname "$0")"
-[ "$1" = --list ] && exec echo a b c
-printf %s "$2" >>calls
+[ "$1" = --list ] && exec echo control a b c d
+[ "$1" = --list-defaults ] && exec echo control a b c
+[ "$2" = control ] && printf + >>calls || printf %s "$2" >>calls
 [ -e "$2.hook" ] && . "./$2.hook"
-cp "$2.json" "$6"
+cp "$2.json" "$4"
 """
 
 
 def row(name: str) -> Row:
-    return Row(name=name, unit="IOPS" if name.startswith("guest") else "s", runs=5,
-               ours=Spread(min=1, lowerQuartile=2, median=2, upperQuartile=2, max=3),
-               peer=Peer(name="x|y", min=8, lowerQuartile=8, median=8, upperQuartile=8, max=8), ratio=0.25, goal="ratio <= 0.2", met=False)
+    is_rate = name.startswith("guest")
+    return Row(name=name, unit="IOPS" if is_rate else "s", runs=9, rejected=3, ours=2, peer=Peer(name="x|y", median=8), ratio=0.25,
+               interval=[0.22, 0.3], better="higher" if is_rate else "lower", verdict="behind" if is_rate else "ahead", goal="≤ 0.2",
+               outcome="missed")
 
 
 class BenchTests(unittest.TestCase):
@@ -38,12 +40,16 @@ class BenchTests(unittest.TestCase):
             self.write(name, f"before\n{BEGIN}old\n{END}after\n")
         self.write("mock", MOCK)
         (self.root / "mock").chmod(0o755)
-        required = [*LABELS, "live-idle-512M-lost", "failover-witness-held-first-machine", "failover-witness-taken-first-machine"]
-        for name, rows in {"a": required, "b": ["b"], "c": ["c"]}.items():
-            report = Report(rows=list(map(row, rows)), notes=["QEMU <7>"], stealPercent=30 if name == "a" else 0)
-            self.write(f"{name}.json", json.dumps(report))
+        self.write_controls("level", "behind")
+        required = [entry.name for entry in ENTRIES if entry.is_headline] + ["failover-witness-held-first-machine", "live-echo-gap-long"]
+        for name, rows in {"a": required, "b": ["b"], "c": ["c"], "d": ["d"]}.items():
+            self.write(f"{name}.json", json.dumps(Report(rows=list(map(row, rows)), notes=["QEMU <7>"], stealPercent=0)))
         subprocess.check_call(["git", "init", "-q"], cwd=self.root)
         self.commit()
+
+    def write_controls(self, same: str, delayed: str) -> None:
+        rows = [dict(row("control-same"), verdict=same), dict(row("control-delayed"), verdict=delayed)]
+        self.write("control.json", json.dumps({"rows": rows, "notes": [], "stealPercent": 0}))
 
     def commit(self) -> None:
         git = "git -c user.name=Test -c user.email=test@example.org -c commit.gpgsign=false commit -q --allow-empty -m test"
@@ -56,9 +62,9 @@ class BenchTests(unittest.TestCase):
         return (self.root / name).read_text("utf-8")
 
     def bench(self, only: str = "", skip: str = "") -> str:
-        """Returns the names of the benchmarks that ran."""
+        """Returns the names of the benchmarks that ran, with + for the controls."""
         self.write("calls", "")
-        run_benchmarks(self.root, self.root / "mock", current_origin(self.root), list(only), list(skip), 5)
+        run_benchmarks(self.root, self.root / "mock", current_origin(self.root), list(only), list(skip), None)
         return self.read("calls")
 
     def test_interrupted_run_continues(self) -> None:
@@ -72,9 +78,9 @@ class BenchTests(unittest.TestCase):
         self.bench()
         [first] = (self.root / RUNS).iterdir()
         with patch("platform.node", return_value="another-host"):
-            self.assertEqual(self.bench(), "abc")
+            self.assertEqual(self.bench(), "+abc")
         self.commit()
-        self.assertEqual(self.bench(), "abc")
+        self.assertEqual(self.bench(), "+abc")
         others = set((self.root / RUNS).iterdir()) - {first}
         self.assertEqual(len(others), 2)
         for path in others:
@@ -83,14 +89,34 @@ class BenchTests(unittest.TestCase):
 
     def test_failure_is_published_and_retried(self) -> None:
         self.write("b.hook", "exit 1")
+        self.bench(skip="abc")
         self.assertRaisesRegex(BenchError, "failed: b", self.bench, only="ba")
         publish(self.root, None)
-        self.assertRegex(self.read(PAGE), r"failed: `b`\.\s+.*not run: `c`\.\s+Steal.*: `a`\.")
+        self.assertRegex(self.read(PAGE), r"failed: `b`\.\s+.*not run: `c`\.")
         self.write("b.hook", "")
         self.assertEqual(self.bench(), "bc")
+        publish(self.root, None)
+        self.assertIn("only the last result counts: `b`.", self.read(PAGE))
+
+    def test_other_benchmarks_run_only_by_name(self) -> None:
+        self.assertEqual([self.bench(), self.bench(only="d"), self.bench()], ["+abc", "d", ""])
+        publish(self.root, None)
+        self.assertIn("| `d` |", self.read(PAGE))
+
+    def test_absent_or_wrong_controls_are_refused_and_retried(self) -> None:
+        self.bench(only="abc")
+        self.assertRaisesRegex(BenchError, "lacks the control", publish, self.root, None)
+        for same, delayed in [("noisy", "behind"), ("behind", "behind"), ("level", "level"), ("level", "noisy")]:
+            self.write_controls(same, delayed)
+            self.assertRaisesRegex(BenchError, "failed: control", self.bench)
+            self.assertRaisesRegex(BenchError, "but must be", publish, self.root, None)
+        self.write_controls("level", "behind")
+        self.assertEqual(self.bench(), "+")
+        publish(self.root, None)
+        self.assertRegex(self.read(PAGE), "itself is level, .* it is behind, ")
 
     def test_uncommitted_changes_are_refused(self) -> None:
-        self.write("a.hook", "touch Package.swift")
+        self.write("control.hook", "touch Package.swift")
         self.assertRaisesRegex(BenchError, "checkout changed", self.bench)
         self.bench()
         self.assertRaisesRegex(BenchError, "uncommitted", publish, self.root, None)
@@ -111,22 +137,26 @@ class BenchTests(unittest.TestCase):
     def test_output_shows_wins_and_losses(self) -> None:
         self.bench()
         publish(self.root, None)
-        self.assertIn(r"| `b` | 5 | 2 s (1–3) | x\|y: 8 s | 0.25 | ratio ≤ 0.2 | **no** |", self.read(PAGE))
-        self.assertRegex(self.read(README), r"(?s)^before\n.* 8 s \| 4.0× better.* 8 IOPS \| 4.0× worse.*\nafter\n$")
+        page = self.read(PAGE)
+        self.assertIn(r"idle 512 MiB VM | 2 s | 8 s (x\|y) | 0.25 (0.22–0.30) | ahead | ≤ 0.2: **missed** | 9 (+3 rejected) |", page)
+        self.assertIn("| Drain of eight VMs | not measured |", page)
+        self.assertEqual([page.count("200 ms or more"), page.count("less than 200 ms")], [1, 0])
+        self.assertRegex(self.read(README), r"(?s)^before\n.* 8 s [^\n]* ahead .* 8 IOPS [^\n]* behind .*\nafter\n$")
         bars = ElementTree.fromstring(self.read(CHART)).findall("{*}rect[@x]")
-        self.assertEqual([int(bar.attrib["x"]) < AXIS for bar in bars], [name.startswith("guest") for name in LABELS])
+        expected = [entry.name.startswith("guest") for entry in ENTRIES if entry.is_headline]
+        self.assertEqual([int(bar.attrib["x"]) < AXIS for bar in bars], expected)
         self.assertEqual(len({bar.attrib["width"] for bar in bars}), 1)
 
-    def test_overlapping_ranges_are_marked(self) -> None:
+    def test_noisy_row_is_published_without_an_interval(self) -> None:
         report = json.loads(self.read("a.json"))
-        report["rows"][0]["ours"].update(upperQuartile=9, max=9)
-        report["rows"][1]["ours"] = Spread(min=1, lowerQuartile=9, median=16, upperQuartile=18, max=20)
+        report["rows"][0].update(verdict="noisy", outcome="undecided")
+        del report["rows"][0]["interval"]
         self.write("a.json", json.dumps(report))
         self.bench()
         publish(self.root, None)
-        self.assertEqual(self.read(README).count("† |"), 1)
-        self.assertIn("idle 512 MiB VM | 2 s | 8 s | 4.0× better † |", self.read(README))
-        self.assertIn(">4.0× better †<", self.read(CHART))
+        self.assertIn("| 0.25 | noisy | ≤ 0.2: undecided |", self.read(PAGE))
+        self.assertIn("| 0.25 | noisy |", self.read(README))
+        self.assertIn(">noisy<", self.read(CHART))
 
     def test_check_finds_each_outdated_file(self) -> None:
         self.bench()
@@ -135,6 +165,6 @@ class BenchTests(unittest.TestCase):
             check(self.root)
             self.write(name, self.read(name).replace(" 2", " 7"))
             self.assertRaisesRegex(BenchError, "out of date", check, self.root)
-        for name in (PUBLISHED, CHART):
+        for name in (CHART, PUBLISHED):
             (self.root / name).unlink()
-            self.assertRaises(FileNotFoundError, check, self.root)
+            self.assertRaisesRegex(BenchError, "out of date", check, self.root)

@@ -12,29 +12,31 @@ struct Main: AsyncParsableCommand {
         discussion: """
             Requires root. The comparisons also require libvirt and etcd, which `make bench` installs. The program creates labs, prints a \
             table and can write the results as JSON. It removes the labs when it exits, even after a failure. Example:
-              apus-bench --only live-idle-512M --only commit-1k --runs 7
+              apus-bench --only live-idle-512M --only commit-1k --runs 9
             """)
 
-    @Option(help: ArgumentHelp("Run only this benchmark: \(Benchmark.names).", valueName: "name"))
+    @Option(help: ArgumentHelp("Run this benchmark instead of the default set: \(Benchmark.names).", valueName: "name"))
     var only: [String] = []
-    @Option(help: "The number of runs of each tool, 1 to 100.") var runs = 5
+    @Option(help: "The number of pairs or runs, 1 to 100. A verdict needs at least 6. (default: depends on the benchmark)")
+    var runs: Int?
     @Option(help: ArgumentHelp("Write the results to this file.", valueName: "file")) var output: String?
     @Flag(help: "Print the names of all benchmarks and exit.") var list = false
+    @Flag(help: "Print the names of the default benchmarks and exit.") var listDefaults = false
 
     func validate() throws {
-        guard (1...100).contains(runs) else { throw ValidationError("--runs must be 1 to 100.") }
+        if let runs, !(1...100).contains(runs) { throw ValidationError("--runs must be 1 to 100.") }
         for name in only where Benchmark(rawValue: name) == nil {
             throw ValidationError("There is no benchmark \"\(name)\". Available benchmarks: \(Benchmark.names).")
         }
     }
 
     func run() async throws {
-        if list {
-            for benchmark in Benchmark.allCases { print(benchmark.rawValue) }
+        if list || listDefaults {
+            for benchmark in list ? Benchmark.allCases : Benchmark.defaults { print(benchmark.rawValue) }
             return
         }
         guard geteuid() == 0 else { throw ValidationError("The labs need root. Use sudo.") }
-        let wanted = only.isEmpty ? Benchmark.allCases : only.compactMap(Benchmark.init(rawValue:))
+        let wanted = only.isEmpty ? Benchmark.defaults : only.compactMap(Benchmark.init(rawValue:))
         let work = Task { try await measure(wanted) }
         let watch = Task {
             await StopSignal.wait()
@@ -55,7 +57,7 @@ struct Main: AsyncParsableCommand {
 
     /// - Returns: Whether everything could be measured; not whether the goals were met, which the table tells.
     private func measure(_ wanted: [Benchmark]) async throws -> Bool {
-        let settings = StageSettings(tools: try LabTools.find(), runs: runs, progress: { say($0) })
+        let settings = StageSettings(tools: try LabTools.find(), requestedRuns: runs, progress: { say($0) })
         var report = Report(rows: [])
         var failed: [Benchmark] = []
         var machine = Machine()

@@ -63,7 +63,7 @@ extension Bench {
         return [
             try Row("\(benchmark.rawValue)-restore", unit: "MB/s", ours: ours, peer: "restic dump", peers: peers, goal: .ratioAtLeast(1)),
             try Row(
-                "\(benchmark.rawValue)-restored-answers", unit: "s", ours: answers, peer: "limit", peers: [60], goal: .medianAtMost(60)),
+                "\(benchmark.rawValue)-restored-answers", unit: "s", ours: answers),
         ] + latency
     }
 

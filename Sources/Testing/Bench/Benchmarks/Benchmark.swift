@@ -5,6 +5,7 @@ import NodeClient
 
 /// Something that can be measured by itself: `apus-bench --only NAME`.
 enum Benchmark: String, CaseIterable, Sendable {
+    case control
     case liveEcho = "live-echo"
     case liveIdle = "live-idle-512M"
     case liveCalm = "live-1G-200M-at-50"
@@ -46,17 +47,42 @@ enum Benchmark: String, CaseIterable, Sendable {
 
     static var names: String { allCases.map(\.rawValue).joined(separator: ", ") }
 
+    /// The benchmarks that run if none is named. They produce the table in Docs/performance.md.
+    static let defaults: [Benchmark] = [
+        .control, .liveEcho, .liveIdle, .liveCalm, .devicePause, .drain, .guestLoad, .cephDisk, .localDisk, .commit, .commitMany,
+        .failoverHeld, .serviceMemory,
+    ]
+
+    /// Returns the plan of a paired benchmark. The default numbers fit all of ``defaults`` into about 20 minutes on two cores.
+    ///
+    /// - Parameter pairs: Replaces the default number of pairs.
+    func plan(pairs: Int?) -> PairPlan {
+        let standard =
+            switch self {
+            case .control: PairPlan(pairs: 12, pairsPerBoot: 4)
+            case .liveEcho: PairPlan(pairs: 20, pairsPerBoot: 5)
+            case .liveIdle: PairPlan(pairs: 12, pairsPerBoot: 4)
+            case .devicePause: PairPlan(pairs: 20, pairsPerBoot: 10)
+            case .drain: PairPlan(pairs: 6, pairsPerBoot: 6)
+            case .guestLoad: PairPlan(pairs: 24, pairsPerBoot: 6)
+            case .cephDisk, .localDisk, .commit, .commitMany: PairPlan(pairs: 12, pairsPerBoot: 4)
+            case .failoverHeld, .failoverTaken, .failoverUnderLoad: PairPlan(pairs: 6, pairsPerBoot: 6)
+            default: PairPlan(pairs: 9, pairsPerBoot: 3)
+            }
+        return PairPlan(pairs: pairs ?? standard.pairs, pairsPerBoot: standard.pairsPerBoot)
+    }
+
     /// What it is compared with runs in a lab of its own.
     var needsVirsh: Bool {
         switch self {
-        case .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .guestLoad, .cephDisk, .localDisk: true
+        case .control, .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .guestLoad, .cephDisk, .localDisk: true
         default: false
         }
     }
 
     var stage: Stage {
         switch self {
-        case .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .liveAdapters, .devicePause, .guestLoad, .quick, .drain,
+        case .control, .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .liveAdapters, .devicePause, .guestLoad, .quick, .drain,
             .serviceMemory, .diskPath,
             .thinDisk, .backup, .warmImport:
             .machines
@@ -83,10 +109,13 @@ enum Stage: CaseIterable, Sendable {
 /// What a stage is given.
 struct StageSettings: Sendable {
     var tools: LabTools
-    var runs: Int
+    /// The value of `--runs`.
+    var requestedRuns: Int?
     /// Told in a few words what has been reached.
     var progress: @Sendable (String) -> Void
 
+    /// The repetitions of a benchmark that has no ``PairPlan``.
+    var runs: Int { requestedRuns ?? 5 }
     /// The repetitions of a measurement that takes many minutes.
     var longRuns: Int { (runs + 4) / 5 }
 }
@@ -95,7 +124,7 @@ extension Stage {
     /// Prefixes of all labs that a stage may have built.
     static let prefixes = [
         ApusSide.prefix, VirshSide.prefix, CommitBench.prefix, EtcdSide.prefix, FailoverBench.prefix, LargeClusterBench.prefix,
-        SiteBench.prefix, CephFailoverBench.prefix,
+        SiteBench.prefix, CephFailoverBench.prefix, VirshSide.twinPrefix,
     ]
 
     /// Builds what the stage needs, and hands each of its benchmarks to `measure` with the way to its rows. The labs stay up.
@@ -113,7 +142,7 @@ extension Stage {
             note("QEMU \(facts.qemuVersion), \(facts.acceleration.rawValue.uppercased())")
             let needsVirsh = wanted.contains(where: \.needsVirsh)
             let virsh = needsVirsh ? try await VirshSide.up(settings.tools, acceleration: facts.acceleration, storage: storage) : nil
-            let bench = Bench(apus: apus, virsh: virsh, runs: settings.runs, progress: settings.progress)
+            let bench = Bench(apus: apus, virsh: virsh, acceleration: facts.acceleration, settings: settings)
             for benchmark in wanted { try await measure(benchmark) { try await bench.rows(of: benchmark) } }
         case .stream:
             let bench = try StreamBench(runs: settings.runs, progress: settings.progress)
@@ -121,7 +150,7 @@ extension Stage {
         case .commit:
             let programs = try await BenchPrograms.build(settings.tools)
             defer { programs.remove() }
-            let bench = try await CommitBench.up(settings.tools, programs, runs: settings.runs, progress: settings.progress)
+            let bench = CommitBench(settings: settings, programs: programs)
             for benchmark in wanted {
                 try await measure(benchmark) {
                     benchmark == .commit ? try await bench.oneWriter(benchmark) : try await bench.manyWriters(benchmark)
@@ -137,7 +166,7 @@ extension Stage {
         case .failover:
             let programs = try await BenchPrograms.build(settings.tools)
             defer { programs.remove() }
-            let bench = try await FailoverBench.up(settings.tools, programs, runs: settings.runs, progress: settings.progress)
+            let bench = try await FailoverBench.up(settings, programs)
             for benchmark in wanted {
                 try await measure(benchmark) {
                     if benchmark == .failoverUnderLoad { try await bench.addBulkIO(settings.tools) }
@@ -171,24 +200,35 @@ struct Bench: Sendable {
     var apus: ApusSide
     /// nil when no benchmark that was asked for needs it.
     var virsh: VirshSide?
-    var runs: Int
-    /// Told in a few words what has been reached.
-    var progress: @Sendable (String) -> Void
+    var acceleration: Acceleration
+    var settings: StageSettings
+    var runs: Int { settings.runs }
+    var progress: @Sendable (String) -> Void { settings.progress }
+
+    func plan(_ benchmark: Benchmark) -> PairPlan { benchmark.plan(pairs: settings.requestedRuns) }
+
+    func requireVirsh(_ benchmark: Benchmark) throws(BenchError) -> VirshSide {
+        guard let virsh else { throw BenchError("\(benchmark.rawValue) needs libvirt.") }
+        return virsh
+    }
 
     func rows(of benchmark: Benchmark) async throws -> [Row] {
         switch benchmark {
+        case .control: try await EchoGuest.withShape(apus.lab.tools) { try await controls(benchmark, $0) }
         case .liveEcho:
-            try await EchoGuest.withKernel(apus.lab.tools) {
-                try await liveMigration(benchmark, GuestShape(memoryMiB: 64, dirty: nil, echoKernel: $0), gap: 0.35)
+            try await EchoGuest.withShape(apus.lab.tools) {
+                try await liveMigration(benchmark, $0, MigrationGoals(pause: .level, gap: .ratioAtMost(0.1)))
             }
-        case .liveIdle: try await liveMigration(benchmark, GuestShape(memoryMiB: 512, dirty: nil), total: 0.2, gap: 1)
-        case .liveCalm: try await liveMigration(benchmark, GuestShape(memoryMiB: 1_024, dirty: (200, 50)), total: 0.33, gap: 1)
+        case .liveIdle:
+            try await liveMigration(
+                benchmark, GuestShape(memoryMiB: 512, dirty: nil), MigrationGoals(total: .ratioAtMost(0.25), gap: .ratioAtMost(0.5)))
+        case .liveCalm:
+            try await liveMigration(benchmark, GuestShape(memoryMiB: 1_024, dirty: (200, 50)), MigrationGoals(total: .ratioAtMost(0.45)))
         case .liveBusy:
             // What is rewritten meanwhile is all of the 200 MB, and TLS carries about 250 MB/s.
-            try await liveMigration(
-                benchmark, GuestShape(memoryMiB: 1_024, dirty: (200, 400), maxDowntimeMilliseconds: 1_500), total: 0.4)
+            try await liveMigration(benchmark, GuestShape(memoryMiB: 1_024, dirty: (200, 400), maxDowntimeMilliseconds: 1_500))
         case .liveQueues: try await liveMigration(benchmark, GuestShape(memoryMiB: 512, dirty: nil, queues: 2))
-        case .liveAdapters: try await adapterLoss(benchmark)
+        case .liveAdapters: try await adapterGap(benchmark)
         case .devicePause: try await devicePause(benchmark)
         case .guestLoad, .cephDisk, .localDisk: try await guestLoad(benchmark)
         case .quick: try await quickMigration(benchmark)

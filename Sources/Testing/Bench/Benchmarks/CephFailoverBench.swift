@@ -20,7 +20,7 @@ struct CephFailoverBench: Sendable {
             try await repair(san)
             settings.progress("\(benchmark.rawValue) \(run)/\(settings.runs)")
         }
-        return [try Row(benchmark.rawValue, unit: "s", ours: ours, peer: "iSCSI", peers: peers, goal: .atMostPeer(times: 1, plus: 1.5))]
+        return [try Row(benchmark.rawValue, unit: "s", ours: ours, peer: "iSCSI", peers: peers, goal: .excessAtMost(1.5))]
     }
 
     /// The failed node also runs a monitor and an OSD. The peer is the stall of another Ceph client during the same power cut.
@@ -42,7 +42,7 @@ struct CephFailoverBench: Sendable {
             try await repair(side)
             settings.progress("\(benchmark.rawValue) \(run)/\(settings.runs)")
         }
-        let goal = Goal.atMostPeer(times: 1, plus: 3)
+        let goal = Goal.excessAtMost(3)
         return [try Row(benchmark.rawValue, unit: "s", ours: ours, peer: "Ceph's write stall", peers: stalls, goal: goal)]
     }
 

@@ -15,32 +15,44 @@ extension Bench {
             networks: [{ name: lan, \(hasVLANs ? "network: tagged" : "bridge: br0") }]
             """,
         ]
-        for (name, devices) in definitions {
-            try "name: \(name)\nmemory: 256 MiB\nfirmware: uefi\n\(devices)\n"
-                .write(toFile: try apus.lab.node("n1").runtimeFolder + "/vm.yaml", atomically: true, encoding: .utf8)
-            try await apus.run(["vm", "create", "/run/apus/vm.yaml"])
-            try await apus.run(["vm", "start", name, "--on", "n1"])
+        var sampler = PairSampler<Double, Double>(benchmark.rawValue, progress: progress) {
+            "\(shortNumber($0)) ms; plain \(shortNumber($1)) ms"
         }
-        var (devices, plain): ([Double], [Double]) = ([], [])
-        try await apus.withGuest(GuestShape(memoryMiB: 256, dirty: nil, diskWorkloads: ["apus.churn=/dev/vda:5000"])) {
-            // The firmware must have finished its search for a boot device.
-            try await Task.sleep(for: .seconds(20))
-            for run in 1...runs {
-                let (source, destination) = run % 2 == 1 ? ("n1", "n2") : ("n2", "n1")
-                devices.append(try await apus.move("devices", from: source, to: destination, []).pause())
-                try await apus.setPaused(true)
-                plain.append(try await apus.move("plain", from: source, to: destination, []).pause())
-                try await apus.setPaused(false)
-                progress(
-                    "\(benchmark.rawValue) \(run)/\(runs)  \(shortNumber(devices[run - 1])) ms, plain \(shortNumber(plain[run - 1])) ms")
+        for count in plan(benchmark).boots {
+            for (name, devices) in definitions {
+                try "name: \(name)\nmemory: 256 MiB\nfirmware: uefi\n\(devices)\n"
+                    .write(toFile: try apus.lab.node("n1").runtimeFolder + "/vm.yaml", atomically: true, encoding: .utf8)
+                try await apus.run(["vm", "create", "/run/apus/vm.yaml"])
+                try await apus.run(["vm", "start", name, "--on", "n1"])
+            }
+            let started = ContinuousClock.now
+            try await apus.withGuest(GuestShape(memoryMiB: 256, dirty: nil, diskWorkloads: ["apus.churn=/dev/vda:5000"])) {
+                try await apus.setPaused(true, on: "n1")
+                // The firmware must have finished its search for a boot device.
+                try await Task.sleep(until: started + .seconds(20))
+                var (devices, plain) = (Route(), Route())
+                try await sampler.measure(
+                    count, ours: { try await apus.whileRunning { try await pause(of: "devices", &devices) } },
+                    peer: { try await pause(of: "plain", &plain) })
+            }
+            for name in definitions.keys {
+                try await apus.run(["vm", "stop", name, "--force"])
+                try await apus.run(["vm", "delete", name, "--purge", "--yes"])
             }
         }
-        for name in definitions.keys {
-            try await apus.run(["vm", "stop", name, "--force"])
-            try await apus.run(["vm", "delete", name, "--purge", "--yes"])
-        }
-        let name = benchmark.rawValue + (hasVLANs ? "" : " without a VLAN")
-        return [try Row(name, unit: "ms", ours: devices, peer: "plain VM", peers: plain, goal: .ratioAtMost(1.5))]
+        return [
+            try Row(
+                benchmark.rawValue, unit: "ms", better: .lower, peer: "plain VM", pairs: sampler.pairs, goal: .ratioAtMost(1.3),
+                remark: hasVLANs ? nil : "without a VLAN")
+        ]
+    }
+
+    /// Migrates a VM, reverses the route, and returns the pause in milliseconds.
+    private func pause(of vm: String, _ route: inout Route) async throws -> Double {
+        let move = try await apus.move(vm, from: route.source, to: route.destination, [])
+        try await apus.waitUntilReleased(vm, by: route.source)
+        route = route.reversed
+        return try move.pause()
     }
 
     /// - Returns: false if the kernel's bridges cannot filter VLANs.

@@ -5,55 +5,69 @@ import Lab
 import NodeClient
 
 extension Bench {
-    /// Drains a node of eight idle machines over a limited link, back and forth.
+    /// The link of the drain. It is slow enough that two emulating cores keep it busy, so the row does not follow the CPU's speed.
+    private static let drainRate = "250Mbit"
+
+    /// Drains a node of eight idle VMs over a limited link, back and forth.
     ///
-    /// Held against the time in which a plain TCP connection would carry the bytes that QEMU sent, at the rate measured right before.
+    /// The peer is the time in which one TCP connection on that link would carry the bytes that QEMU sent.
     func drain(_ benchmark: Benchmark) async throws -> [Row] {
         let names = try (1...8).map { try VMName("idle\($0)") }
-        return try await overLimitedLink {
-            do {
-                for (number, name) in names.enumerated() { try await bootIdle(name, number: number + 1) }
-                let rows = try await drains(benchmark, names)
-                for name in names { try await removeIdle(name) }
-                return rows
-            } catch {
-                // What went wrong first is what matters; a machine that stays behind ends with its lab.
-                for name in names { try? await removeIdle(name) }
-                throw error
+        var sampler = PairSampler<DrainSample, Double>(benchmark.rawValue, progress: progress) {
+            "\($0.bytes >> 20) MiB in \(shortNumber($0.seconds)) s, \(shortNumber($0.cpuPercent))% CPU; line rate \(shortNumber($1)) Mbit/s"
+        }
+        try await overLimitedLink(Self.drainRate) {
+            for count in plan(benchmark).boots {
+                do {
+                    for (number, name) in names.enumerated() { try await bootIdle(name, number: number + 1) }
+                    var route = Route()
+                    try await sampler.measure(
+                        count, ours: { try await drain(names, &route) },
+                        peer: { try await lineRate(from: route.source, to: route.destination, seconds: 1.5) })
+                    for name in names { try await removeIdle(name) }
+                } catch {
+                    // What went wrong first is what matters; a machine that stays behind ends with its lab.
+                    for name in names { try? await removeIdle(name) }
+                    throw error
+                }
             }
         }
+        let pairs = sampler.pairs.map { $0.values { drain, megabits in (drain.seconds, Double(drain.bytes) * 8 / (megabits * 1e6)) } }
+        return [
+            try Row(benchmark.rawValue, unit: "s", better: .lower, peer: "line rate", pairs: pairs, goal: .ratioAtMost(1.08)),
+            try Row(benchmark.rawValue + "-cpu", unit: "% of all cores", ours: sampler.pairs.map(\.ours.cpuPercent)),
+        ]
     }
 
-    private func drains(_ benchmark: Benchmark, _ names: [VMName]) async throws -> [Row] {
-        var (ours, link, cpu): ([Double], [Double], [Double]) = ([], [], [])
-        for run in 1...runs {
-            let (source, destination) = run % 2 == 1 ? ("n1", "n2") : ("n2", "n1")
-            let rate = try await lineRate(from: source, to: destination)
-            let client = try apus.client(source)
-            let node = try apus.lab.node(source).name
-            let known = Set(try await client.ownMigrations().map(\.id))
-            let (began, cpuBefore) = (ContinuousClock.now, try CPUTimes())
+    private struct DrainSample {
+        var seconds: Double
+        var bytes: UInt64
+        var cpuPercent: Double
+    }
+
+    /// Drains the source, returns it to service, and reverses the route.
+    private func drain(_ names: [VMName], _ route: inout Route) async throws -> DrainSample {
+        let client = try apus.client(route.source)
+        let node = try apus.lab.node(route.source).name
+        let known = Set(try await client.ownMigrations().map(\.id))
+        let cpuBefore = try CPUTimes()
+        let seconds = try await timed {
             try await client.awaitEnd(of: try await client.call(Endpoints.pauseNode, node, body: PauseNodeRequest(drain: true)))
-            let seconds = (ContinuousClock.now - began) / .seconds(1)
-            cpu.append(try CPUTimes().usage(since: cpuBefore))
-            let records = try await client.ownMigrations().filter { !known.contains($0.id) }.compactMap(\.record)
-            guard records.count(where: { $0.outcome == .completed }) == names.count else {
-                throw BenchError("Not all VMs were live migrated off \(source): \(records.map(\.message).joined(separator: " "))")
-            }
-            let bytes = records.reduce(0) { $0 + $1.transferredBytes }
-            ours.append(seconds)
-            link.append(Double(bytes) * 8 / (rate * 1e6))
-            progress(
-                "\(benchmark.rawValue) \(run)/\(runs)  \(apus.name): \(bytes >> 20) MiB in \(shortNumber(seconds)) s; "
-                    + "line rate \(shortNumber(rate)) Mbit/s")
-            try await client.awaitEnd(of: try await client.call(Endpoints.resumeNode, node, body: ResumeNodeRequest(failback: false)))
-            // The source lets go of a machine a moment after the move.
-            try await Task.sleep(for: .seconds(2))
         }
-        return [
-            try Row(benchmark.rawValue, unit: "s", ours: ours, peer: "their bytes at line rate", peers: link, goal: .ratioAtMost(1.2)),
-            try Row(benchmark.rawValue + "-cpu", unit: "% of all cores", ours: cpu, peer: "saturated", peers: [100]),
-        ]
+        let cpuPercent = try CPUTimes().usage(since: cpuBefore)
+        var records: [MigrationRecord] = []
+        try await poll("all migrations of the drain have a record") {
+            let migrations = try await client.ownMigrations().filter { !known.contains($0.id) }
+            records = migrations.compactMap(\.record)
+            return records.count == migrations.count
+        }
+        guard records.count == names.count, records.allSatisfy({ $0.outcome == .completed }) else {
+            throw BenchError("Not all VMs left \(node) in one live migration: \(records.map(\.message).joined(separator: " "))")
+        }
+        try await client.awaitEnd(of: try await client.call(Endpoints.resumeNode, node, body: ResumeNodeRequest(failback: false)))
+        for name in names { try await apus.waitUntilReleased(name.rawValue, by: route.source) }
+        route = route.reversed
+        return DrainSample(seconds: seconds, bytes: records.reduce(0) { $0 + $1.transferredBytes }, cpuPercent: cpuPercent)
     }
 
     private func bootIdle(_ name: VMName, number: Int) async throws {

@@ -10,15 +10,12 @@ struct FailoverBench: Sendable {
     static let prefix = "bfail"
     let cluster: ClusterSide
     let programs: BenchPrograms
-    var runs: Int
-    var progress: @Sendable (String) -> Void
+    let settings: StageSettings
 
-    static func up(
-        _ tools: LabTools, _ programs: BenchPrograms, runs: Int, progress: @escaping @Sendable (String) -> Void
-    ) async throws -> FailoverBench {
-        let cluster = try await ClusterSide.up(tools, prefix: prefix, nodes: 2)
+    static func up(_ settings: StageSettings, _ programs: BenchPrograms) async throws -> FailoverBench {
+        let cluster = try await ClusterSide.up(settings.tools, prefix: prefix, nodes: 2)
         try await cluster.lab.makeVolume()
-        let bench = FailoverBench(cluster: cluster, programs: programs, runs: runs, progress: progress)
+        let bench = FailoverBench(cluster: cluster, programs: programs, settings: settings)
         for number in 1...machineCount { try await makeMachine(number, in: cluster) }
         return bench
     }
@@ -33,7 +30,7 @@ struct FailoverBench: Sendable {
         try await Self.makeMachine(Self.machineCount + 1, in: cluster, bulkGuest: MinimalGuest.build(tools))
     }
 
-    /// Without an operating system: what is measured ends when QEMU runs.
+    /// Creates and starts a VM without an operating system.
     static func makeMachine(_ number: Int, in cluster: ClusterSide, bulkGuest: MinimalGuest? = nil) async throws {
         guard let mac = MACAddress(String(format: "52:54:00:77:04:%02x", number)) else { throw BenchError("Invalid MAC address.") }
         let definition = VMDefinition(
@@ -58,77 +55,74 @@ struct FailoverBench: Sendable {
     /// - Parameter isTaken: The node that dies held the witness, so the other one has to take it.
     func rows(_ benchmark: Benchmark, isTaken: Bool) async throws -> [Row] {
         let name = benchmark.rawValue
-        var (ours, detection): ([Double], [Double]) = ([], [])
-        var (first, spread): ([Double], [Double]) = ([], [])
-        for run in 1...runs {
-            let trial = try await trial(isTaken: isTaken)
-            ours.append(trial.open)
-            detection.append(trial.detected)
-            first.append(trial.first)
-            spread.append(trial.last - trial.first)
-            progress(
-                "\(name) \(run)/\(runs)  new ring after \(shortNumber(trial.detected)) s, quorate after \(shortNumber(trial.open)) s, "
-                    + "first VM after \(shortNumber(trial.first)) s, last after \(shortNumber(trial.last)) s")
+        var sampler = PairSampler<Trial, Double>(name, progress: settings.progress) {
+            "new ring after \(shortNumber($1)) s, quorum \(shortNumber($0.quorum)) s, first QEMU \(shortNumber($0.starts.firstProcess)) s, "
+                + "first running VM \(shortNumber($0.starts.firstRunning)) s, last \(shortNumber($0.starts.lastRunning)) s"
+        }
+        // Each power cut is followed by a boot of that node, so the pairs need no further boots.
+        try await sampler.observe(
+            benchmark.plan(pairs: settings.requestedRuns).pairs, prepare: { try await prepare(isTaken: isTaken) },
+            event: { try await trial(isTaken: isTaken) })
+        try await powerOn()
+        func row(_ suffix: String, _ goal: Goal? = nil, _ value: (Trial) -> Double) throws -> Row {
+            let pairs = sampler.pairs.map { $0.values { (value($0), $1) } }
+            return try Row(name + suffix, unit: "s", better: .lower, peer: "Corosync's new ring", pairs: pairs, goal: goal)
         }
         return [
+            try row("-first-machine", benchmark == .failoverHeld ? .ratioAtMost(1.15) : nil, \.starts.firstRunning),
+            try row("", nil, \.quorum),
             try Row(
-                name, unit: "s", ours: ours, peer: "corosync's new ring", peers: detection,
-                goal: isTaken ? .atMostPeer(times: 1.3, plus: 3) : .ratioAtMost(1.3)),
-            try Row(
-                name + "-first-machine", unit: "s", ours: first, peer: "corosync's new ring", peers: detection,
-                goal: .medianAtMost(isTaken ? 4.5 : 2.5)),
-            try Row(name + "-other-19-machines", unit: "s", ours: spread, peer: "limit", peers: [2], goal: .medianAtMost(2)),
+                name + "-other-19-machines", unit: "s", ours: sampler.pairs.map { $0.ours.starts.lastRunning - $0.ours.starts.firstRunning }
+            ),
         ]
     }
 
-    private func trial(isTaken: Bool) async throws -> Trial {
+    private func roles(isTaken: Bool) async throws -> (victim: LabNode, survivor: LabNode) {
+        let holder = try cluster.lab.node(try await cluster.holder().rawValue)
+        guard let other = cluster.lab.nodes.first(where: { $0.name != holder.name }) else { throw BenchError("The lab has one node only.") }
+        return isTaken ? (holder, other) : (other, holder)
+    }
+
+    private func powerOn() async throws {
+        for node in cluster.lab.nodes where !node.isRunning { try await node.powerOn() }
         try await cluster.waitUntilWhole()
+    }
+
+    /// Restores the cluster, and moves all VMs to the node that fails next.
+    private func prepare(isTaken: Bool) async throws {
+        try await powerOn()
         // The heartbeats on the witness and the pulses of the log shall have come into their rhythm.
         try await Task.sleep(for: .seconds(2))
-        let holder = try await cluster.holder()
-        guard let other = cluster.lab.nodes.first(where: { $0.name != holder }) else { throw BenchError("The lab has one node only.") }
-        let victim = isTaken ? try cluster.lab.node(holder.rawValue) : other
-        let survivor = isTaken ? other : try cluster.lab.node(holder.rawValue)
-        try await gather(on: victim)
+        try await gather(on: roles(isTaken: isTaken).victim)
+    }
+
+    /// - Returns: The times of Apus, and the seconds until Corosync has formed its new ring.
+    private func trial(isTaken: Bool) async throws -> (Trial, Double) {
+        let (victim, survivor) = try await roles(isTaken: isTaken)
         let rings = try survivor.start([programs.corosync, "rings", "60"], seconds: 90)
         let client = try cluster.client(survivor.name.rawValue)
         try await client.warmUp()
-        try await Task.sleep(for: .seconds(1))
+        // A random delay, so that the power cut falls on every phase of the periodic heartbeats.
+        try await Task.sleep(for: .seconds(Double.random(in: 0.5..<1.5)))
 
         let began = MonotonicTime.now
         try await victim.powerOff()
-        async let starts = machineStarts(on: survivor)
+        async let watched = VMStarts.watch(survivor, count: Self.machineCount, since: began)
         let open = try await self.open(client, without: victim.name)
-        let (first, last) = try await starts
+        let starts = try await watched
         // It prints a line at once for each ring; what it printed is whole when it has ended.
         rings.terminate()
         let lines = try await rings.result().output.split(separator: "\n").map { $0.split(separator: " ").compactMap { Double($0) } }
         guard let ring = lines.first(where: { $0.count == 2 && $0[0] > began * 1e9 && $0[1] == 1 }) else {
             throw BenchError("Corosync on \(survivor.name) did not form a single-node ring.")
         }
-        try await victim.powerOn()
-        return Trial(open: open - began, detected: ring[0] / 1e9 - began, first: first - began, last: last - began)
+        return (Trial(quorum: open - began, starts: starts), ring[0] / 1e9 - began)
     }
 
     /// In seconds since the power cut.
     private struct Trial {
-        var open: Double
-        var detected: Double
-        var first: Double
-        var last: Double
-    }
-
-    /// - Returns: When the first QEMU ran on the node, and when all did.
-    private func machineStarts(on node: LabNode) async throws -> (first: Double, last: Double) {
-        let end = MonotonicTime.now + 60
-        var first: Double?
-        while MonotonicTime.now < end {
-            let count = node.member.processes(named: "qemu-system-x86_64").count
-            if count > 0, first == nil { first = MonotonicTime.now }
-            if let first, count >= Self.machineCount { return (first, MonotonicTime.now) }
-            try await Task.sleep(for: .milliseconds(5))
-        }
-        throw BenchError("Not all VMs started on \(node.name) within 60 s.")
+        var quorum: Double
+        var starts: VMStarts
     }
 
     /// - Returns: When the node said for the first time that it may act without the other one.

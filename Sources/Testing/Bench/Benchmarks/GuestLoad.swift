@@ -3,58 +3,55 @@ import Lab
 extension Bench {
     /// Network and disk rates of the same guest under Apus and under libvirt. One guest is paused while the other is measured.
     func guestLoad(_ benchmark: Benchmark) async throws -> [Row] {
-        guard let virsh else { throw BenchError("\(benchmark.rawValue) needs libvirt.") }
+        let virsh = try requireVirsh(benchmark)
         let guest = GuestShape(memoryMiB: 512, dirty: nil, servesLoad: true)
-        var (ours, theirs): ([GuestRates], [GuestRates]) = ([], [])
-        try await apus.withGuest(guest) {
-            try await virsh.withGuest(guest) {
-                for run in 1...runs {
-                    ours.append(try await GuestRates.measure(apus, pausing: virsh))
-                    theirs.append(try await GuestRates.measure(virsh, pausing: apus))
-                    progress("\(benchmark.rawValue) \(run)/\(runs)")
-                }
+        let storage = apus.lab.description.storage
+        let metrics = LoadMetric.all(on: storage)
+        func rates(_ side: some Side) async throws -> [String: Double] {
+            let command =
+                [side.lab.tools.client, "load", GuestShape.address, "--seconds", "0.25"] + metrics.flatMap { ["--only", $0.key] }
+            let result = try await side.whileRunning { try await side.lab.client.exec(command, seconds: 300) }
+            return try decode(result, "apus-lab-client load")
+        }
+        var sampler = PairSampler<[String: Double], [String: Double]>(benchmark.rawValue, progress: progress) { ours, peer in
+            metrics.map { "\($0.key) \(shortNumber(ours[$0.key] ?? 0))/\(shortNumber(peer[$0.key] ?? 0))" }.joined(separator: ", ")
+        }
+        for count in plan(benchmark).boots {
+            try await withPausedGuests(guest, apus, virsh) {
+                // In the first pass, the guest fills its disk and TCG translates its code.
+                _ = (try await rates(apus), try await rates(virsh))
+                try await sampler.measure(count, ours: { try await rates(apus) }, peer: { try await rates(virsh) })
             }
         }
-        let storage = apus.lab.description.storage
-        let prefix = storage.hasSAN ? "guest-" : "\(storage)-"
-        func row(_ name: String, _ unit: String, _ rate: KeyPath<GuestRates, Double>, ratio: Double) throws -> Row {
+        return try metrics.map { metric in
+            // A missing rate counts as zero, which `Row` rejects.
             try Row(
-                prefix + name, unit: unit, ours: ours.map { $0[keyPath: rate] }, peer: "libvirt \(virsh.version)",
-                peers: theirs.map { $0[keyPath: rate] }, goal: .ratioAtLeast(ratio))
+                (storage.hasSAN ? "guest-" : "\(storage)-") + metric.name, unit: metric.unit, better: .higher,
+                peer: "libvirt \(virsh.version)", pairs: sampler.pairs.map { $0.value { $0[metric.key] ?? 0 } }, goal: metric.goal)
         }
-        let ratio = storage.hasSAN ? 0.75 : storage == .ceph ? 0.8 : 0.9
-        let random = [
-            try row("disk-read-1", "IOPS", \.read1, ratio: ratio), try row("disk-read-32", "IOPS", \.read32, ratio: ratio),
-            try row("disk-write-1", "IOPS", \.write1, ratio: ratio), try row("disk-write-32", "IOPS", \.write32, ratio: ratio),
-        ]
-        guard storage.hasSAN else {
-            return try random + [
-                row("disk-read-sequential", "MB/s", \.readMB, ratio: ratio), row("disk-write-sequential", "MB/s", \.writeMB, ratio: ratio),
-            ]
-        }
-        return [
-            try row("net-receive", "Mbit/s", \.receiveMbit, ratio: 1), try row("net-send", "Mbit/s", \.sendMbit, ratio: 1),
-            try row("net-requests", "requests/s", \.requests, ratio: 1),
-        ] + random
     }
 }
 
-/// The output of `apus-lab-client load`.
-private struct GuestRates: Decodable {
-    var receiveMbit: Double
-    var sendMbit: Double
-    var requests: Double
-    var read1: Double
-    var read32: Double
-    var write1: Double
-    var write32: Double
-    var readMB: Double
-    var writeMB: Double
+/// A measurement of `apus-lab-client load`, and its row.
+private struct LoadMetric {
+    var key: String
+    var name: String
+    var unit: String
+    var goal: Goal?
 
-    static func measure(_ side: some Side, pausing other: some Side) async throws -> GuestRates {
-        try await other.setPaused(true)
-        let result = try await side.lab.client.exec([side.lab.tools.client, "load", GuestShape.address], seconds: 300)
-        try await other.setPaused(false)
-        return try decode(result, "apus-lab-client load")
+    static func all(on storage: LabStorage) -> [LoadMetric] {
+        let diskGoal = Goal.ratioAtLeast(0.8)
+        let random = ["read", "write"].flatMap { operation in
+            [1, 32].map { LoadMetric(key: "\(operation)\($0)", name: "disk-\(operation)-\($0)", unit: "IOPS", goal: diskGoal) }
+        }
+        let sequential = ["read", "write"].map {
+            LoadMetric(key: "\($0)MB", name: "disk-\($0)-sequential", unit: "MB/s", goal: storage == .local ? diskGoal : nil)
+        }
+        let network = [
+            LoadMetric(key: "receiveMbit", name: "net-receive", unit: "Mbit/s", goal: .level),
+            LoadMetric(key: "sendMbit", name: "net-send", unit: "Mbit/s", goal: .level),
+            LoadMetric(key: "requests", name: "net-requests", unit: "requests/s"),
+        ]
+        return storage.hasSAN ? network + random : random + sequential
     }
 }

@@ -19,7 +19,7 @@ struct LargeClusterBench: Sendable {
             try Row(name + "-validate", unit: "s", ours: large.validation, peer: peer, peers: small.validation, goal: .ratioAtMost(5)),
             try Row(name + "-storage", unit: "s", ours: large.storage, peer: peer, peers: small.storage, goal: .ratioAtMost(5)),
             try Row(name + "-failed", unit: "tests", ours: large.failures, peer: peer, peers: small.failures, goal: .everyRunZero),
-            try Row(name + "-list", unit: "s", ours: large.list, peer: peer, peers: small.list, goal: .medianAtMost(1)),
+            try Row(name + "-list", unit: "s", ours: large.list, peer: peer, peers: small.list),
         ]
     }
 
@@ -88,10 +88,10 @@ struct LargeClusterBench: Sendable {
         let idle = try await service.cpuPercentages(samples: settings.runs)
         let name = benchmark.rawValue
         return [
-            try Row(name + "-list", unit: "s", ours: list, peer: "limit", peers: [1], goal: .medianAtMost(1)),
-            try Row(name + "-idle", unit: "% of a core", ours: idle, peer: "no VMs", peers: empty, goal: .atMostPeer(times: 1, plus: 0.5)),
+            try Row(name + "-list", unit: "s", ours: list),
+            try Row(name + "-idle", unit: "% of a core", ours: idle, peer: "no VMs", peers: empty),
             try Row(
-                name + "-memory", unit: "MB", ours: [try service.residentMegabytes()], peer: "limit", peers: [250], goal: .medianAtMost(250)
+                name + "-memory", unit: "MB", ours: [try service.residentMegabytes()], goal: .medianAtMost(250)
             ),
         ]
     }

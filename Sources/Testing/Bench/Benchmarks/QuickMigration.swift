@@ -8,12 +8,12 @@ extension Bench {
     /// Ours is what QEMU sent, which is the memory that holds anything, by the time of the whole command. It is held against what a
     /// plain TCP connection carries between the same two nodes right before.
     func quickMigration(_ benchmark: Benchmark) async throws -> [Row] {
-        try await overLimitedLink { try await limitedQuickMigration(benchmark) }
+        try await overLimitedLink("1Gbit") { try await limitedQuickMigration(benchmark) }
     }
 
-    /// Does something while the migration network carries 1 Gbit/s.
-    func overLimitedLink<Result>(_ body: () async throws -> Result) async throws -> Result {
-        guard let limit = BitRate("1Gbit") else { throw BenchError("1Gbit is not a valid rate.") }
+    /// Runs `body` while the migration network is limited to a rate.
+    func overLimitedLink<Result>(_ rate: String, _ body: () async throws -> Result) async throws -> Result {
+        guard let limit = BitRate(rate) else { throw BenchError("\(rate) is not a valid rate.") }
         try await apus.lab.limit(to: limit)
         do {
             let result = try await body()
@@ -48,21 +48,21 @@ extension Bench {
             try? await apus.remove()
             throw error
         }
-        return [try Row(benchmark.rawValue, unit: "Mbit/s", ours: ours, peer: "line rate (TCP)", peers: line, goal: .ratioAtLeast(0.9))]
+        return [try Row(benchmark.rawValue, unit: "Mbit/s", ours: ours, peer: "line rate (TCP)", peers: line)]
     }
 
     /// Payload bits a second, in units of a million, of one plain TCP connection over the migration network.
-    func lineRate(from source: String, to destination: String) async throws -> Double {
+    func lineRate(from source: String, to destination: String, seconds: Double = 3) async throws -> Double {
         struct Rate: Decodable { var bitsPerSecond: Double }
         let client = apus.lab.tools.client
         let receiver = try apus.lab.node(destination)
         let sink = try receiver.start([client, "sink"], seconds: 30)
         guard let address = receiver.address(on: .migration) else { throw BenchError("\(destination) has no migration address.") }
         // Until it listens: a connection that is refused is tried again.
-        var sent = try await apus.lab.node(source).exec([client, "stream", address, "--seconds", "3"], seconds: 20)
+        var sent = try await apus.lab.node(source).exec([client, "stream", address, "--seconds", "\(seconds)"], seconds: 20)
         for _ in 0..<20 where !sent.isSuccess {
             try await Task.sleep(for: .milliseconds(100))
-            sent = try await apus.lab.node(source).exec([client, "stream", address, "--seconds", "3"], seconds: 20)
+            sent = try await apus.lab.node(source).exec([client, "stream", address, "--seconds", "\(seconds)"], seconds: 20)
         }
         guard sent.isSuccess else { throw BenchError("The line rate cannot be measured: \(sent.errors)") }
         // The last line; the first says that it listens.

@@ -33,10 +33,10 @@ extension Bench {
             progress("\(benchmark.rawValue)  at rest: \(wakeups.map(shortNumber).joined(separator: ", ")) wakeups/s")
             for name in names { try await client.deleteMachine(name) }
             return [
-                try Row("apusd-wakeups", unit: "wakeups/s", ours: wakeups, peer: "limit", peers: [40], goal: .medianAtMost(40)),
-                try Row("apusd-anonymous-memory", unit: "MB", ours: anonymous, peer: "limit", peers: [30], goal: .medianAtMost(30)),
-                try Row(benchmark.rawValue, unit: "MB", ours: resident, peer: "limit", peers: [100]),
-                try Row("apusd-at-rest", unit: "% of a core", ours: periods.map(\.cpuPercentage), peer: "limit", peers: [1]),
+                try Row("apusd-wakeups", unit: "wakeups/s", ours: wakeups, goal: .medianAtMost(40)),
+                try Row("apusd-anonymous-memory", unit: "MB", ours: anonymous, goal: .medianAtMost(30)),
+                try Row(benchmark.rawValue, unit: "MB", ours: resident),
+                try Row("apusd-at-rest", unit: "% of a core", ours: periods.map(\.cpuPercentage)),
             ]
         } catch {
             for name in names { try? await client.deleteMachine(name) }

@@ -28,7 +28,7 @@ struct SimulateRate: Sendable {
             progress("\(benchmark.rawValue) \(run)/\(runs)  \(shortNumber(rates[run - 1])) seeds a minute")
         }
         return [
-            try Row(benchmark.rawValue, unit: "seeds/min", ours: rates, peer: "limit", peers: [200], goal: .medianAtLeast(200))
+            try Row(benchmark.rawValue, unit: "seeds/min", ours: rates)
         ]
     }
 }

@@ -10,7 +10,7 @@ extension SiteBench {
     func linkCuts(_ name: String) async throws -> [Row] {
         let shape = GuestShape(memoryMiB: 256, dirty: nil, diskWorkloads: ["apus.churn=/dev/vda:200000"])
         let console = try await boot(GuestShape.name, shape, diskMiB: [1_024], readySign: "CHURN")
-        try await hq.setPaused(true)
+        try await hq.setPaused(true, on: "n1")
         try await replicate(GuestShape.name, every: "24h")
         // The cycle of a large VM lasts for many checkpoints.
         try await lab.link.limit(to: BitRate("50Mbit"))
@@ -55,17 +55,17 @@ extension SiteBench {
             _ = try await backup
             return age
         }
-        return [try Row(name, unit: "s", ours: [age], peer: "limit", peers: [90], goal: .medianAtMost(90))]
+        return [try Row(name, unit: "s", ours: [age], goal: .medianAtMost(90))]
     }
 
     /// Lets the guest rewrite its disk, and replicates it while the guest is paused. Every cycle therefore has the same amount of data.
     private func cycleMegabytes(_ console: GuestConsole, cutsAtMiB: [UInt64]) async throws -> Double {
         let (vm, stale) = (try VMName(GuestShape.name), console.churnedBlocks)
-        try await hq.setPaused(false)
+        try await hq.setPaused(false, on: "n1")
         try await poll("the guest writes") { console.churnedBlocks > stale }
         let end = console.churnedBlocks + 16_384
         try await poll("the guest has rewritten its disk", seconds: 900) { console.churnedBlocks >= end }
-        try await hq.setPaused(true)
+        try await hq.setPaused(true, on: "n1")
 
         let previous = try await newestPointTime()
         let before = try await lab.link.sentBytes(from: .hq)

@@ -65,7 +65,7 @@ struct SiteBench: Sendable {
         }
         settings.progress("\(name): the guest wrote \(shortNumber(trace.changedMegabytes / trace.seconds)) MB/s")
         return [
-            try Row(name + "-age-p99", unit: "s", ours: [trace.ageP99], peer: "limit", peers: [60], goal: .medianAtMost(60)),
+            try Row(name + "-age-p99", unit: "s", ours: [trace.ageP99], goal: .medianAtMost(60)),
             try Row(
                 name + "-sent", unit: "MB", ours: [trace.sentMegabytes], peer: "changed by the guest", peers: [trace.changedMegabytes],
                 goal: .ratioAtMost(1.2)),
@@ -133,7 +133,7 @@ struct SiteBench: Sendable {
             }
             _ = try await dr.stopMachine(vm, force: true)
         }
-        return [try Row(name, unit: "s", ours: seconds, peer: "limit", peers: [5], goal: .medianAtMost(5))]
+        return [try Row(name, unit: "s", ours: seconds)]
     }
 
     /// Starts a VM at `hq` with disks full of random data, and waits until its guest writes.

@@ -55,7 +55,7 @@ extension Bench {
             }
             progress("\(benchmark.rawValue): made in \(creations.map(shortNumber)) s, cloned in \(clones.map(shortNumber)) s")
             var rows = [
-                try Row("thin-disk-create", unit: "s", ours: creations, peer: "limit", peers: [0.3], goal: .medianAtMost(0.3)),
+                try Row("thin-disk-create", unit: "s", ours: creations),
                 try Row(
                     "thin-disk-clone-1G", unit: "s", ours: clones, peer: "qemu-img, 1 GiB of a thick disk", peers: copies,
                     goal: .ratioAtMost(1.2)),

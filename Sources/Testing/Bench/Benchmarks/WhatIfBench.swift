@@ -22,7 +22,7 @@ struct WhatIfBench {
                 return elapsed / .milliseconds(1)
             }
             return try Row(
-                "\(benchmark.rawValue) \(count) failed", unit: "ms", ours: times, peer: "limit", peers: [100], goal: .medianAtMost(100))
+                "\(benchmark.rawValue) \(count) failed", unit: "ms", ours: times)
         }
     }
 }

@@ -10,17 +10,8 @@ struct Report: Encodable {
 
     /// A table that is Markdown and reads well in a terminal too.
     var table: String {
-        let head = ["name", "unit", "runs", "ours: min / quartiles / max", "peer", "peer: min / quartiles / max", "ratio", "goal", "met"]
-        let lines =
-            [head]
-            + rows.map { row in
-                let (ours, peer) = (row.ours, row.peer)
-                return [
-                    row.name, row.unit, String(row.runs), cell(ours), peer.name,
-                    cell(peer.spread), row.ratio.map(shortNumber) ?? "-", row.goal ?? "-",
-                    row.met.map { $0 ? "yes" : "**no**" } ?? "-",
-                ]
-            }
+        let head = ["name", "unit", "runs", "rejected", "apus", "peer", "ratio (95% interval)", "verdict", "goal"]
+        let lines = [head] + rows.map(Self.cells)
         let widths = head.indices.map { column in lines.map { $0[column].count }.max() ?? 0 }
         var text = lines.map { line in
             "| " + zip(line, widths).map { $0.padding(toLength: $1, withPad: " ", startingAt: 0) }.joined(separator: " | ") + " |"
@@ -29,34 +20,22 @@ struct Report: Encodable {
         return text.joined(separator: "\n")
     }
 
-    private func cell(_ spread: Spread) -> String {
-        spread.min == spread.max
-            ? shortNumber(spread.median) : Spread.fields.map { shortNumber(spread[keyPath: $0]) }.joined(separator: " / ")
+    private static func cells(_ row: Row) -> [String] {
+        let interval = row.interval.map { " (\(shortNumber($0.lowerBound)) to \(shortNumber($0.upperBound)))" } ?? ""
+        return [
+            row.name + (row.remark.map { " (\($0))" } ?? ""), row.unit, String(row.runs), String(row.rejected), shortNumber(row.ours),
+            row.peer.map { "\($0.name): \(shortNumber($0.median))" } ?? "-", row.ratio.map { shortNumber($0) + interval } ?? "-",
+            row.verdict?.rawValue ?? "-", row.outcome.map { "\(row.goal ?? ""): \($0.rawValue)" } ?? "-",
+        ]
     }
 
     /// Atomically writes the JSON object that `Bench/run.py` reads.
     func write(to path: String) throws(BenchError) {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-        var report = self
-        report.rows = rows.map { $0.rounded }
         do {
-            try encoder.encode(report).write(to: URL(fileURLWithPath: path), options: .atomic)
+            try encoder.encode(self).write(to: URL(fileURLWithPath: path), options: .atomic)
         } catch { throw BenchError("\(path): the results cannot be written: \(error.localizedDescription)") }
-    }
-}
-
-extension Row {
-    /// With as many digits as mean something.
-    fileprivate var rounded: Row {
-        func round(_ value: Double) -> Double { (value * 1_000).rounded() / 1_000 }
-        var row = self
-        for field in Spread.fields {
-            row.ours[keyPath: field] = round(ours[keyPath: field])
-            row.peer.spread[keyPath: field] = round(peer.spread[keyPath: field])
-        }
-        row.ratio = ratio.map(round)
-        return row
     }
 }
 

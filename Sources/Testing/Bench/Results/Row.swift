@@ -1,103 +1,78 @@
-import Foundation
-
-/// The range and the quartiles of some measurements.
-struct Spread: Hashable, Sendable, Codable {
-    var min: Double
-    var lowerQuartile: Double
-    var median: Double
-    var upperQuartile: Double
-    var max: Double
-
-    /// - Returns: nil when there are no values.
-    init?(_ values: [Double]) {
-        let sorted = values.sorted()
-        guard !sorted.isEmpty else { return nil }
-        func quantile(_ fraction: Double) -> Double {
-            let rank = fraction * Double(sorted.count - 1)
-            let (below, above) = (sorted[Int(rank)], sorted[Int(rank.rounded(.up))])
-            return below + (above - below) * (rank - rank.rounded(.down))
-        }
-        (min, lowerQuartile, median, upperQuartile, max) = (quantile(0), quantile(0.25), quantile(0.5), quantile(0.75), quantile(1))
-    }
-
-    /// The five values, in ascending order.
-    static var fields: [WritableKeyPath<Spread, Double>] { [\.min, \.lowerQuartile, \.median, \.upperQuartile, \.max] }
-}
-
-/// What a row is held against.
-enum Goal: Hashable, Sendable {
-    /// Our median over the peer's.
-    case ratioAtMost(Double)
-    case ratioAtLeast(Double)
-    /// Our median, in the row's unit.
-    case medianAtMost(Double)
-    case medianAtLeast(Double)
-    /// Our median, against the peer's times a factor and something more, in the row's unit.
-    case atMostPeer(times: Double, plus: Double)
-    /// Ours, in every single run.
-    case everyRunZero
-
-    func isMet(ours: Spread, peer: Spread, ratio: Double?) -> Bool {
-        switch self {
-        case .ratioAtMost(let limit): ratio.map { $0 <= limit } ?? false
-        case .ratioAtLeast(let limit): ratio.map { $0 >= limit } ?? false
-        case .medianAtMost(let limit): ours.median <= limit
-        case .medianAtLeast(let limit): ours.median >= limit
-        case .atMostPeer(let factor, let more): ours.median <= peer.median * factor + more
-        case .everyRunZero: ours.max == 0 && ours.min == 0
-        }
-    }
-
-    var text: String {
-        switch self {
-        case .ratioAtMost(let limit): "ratio <= \(shortNumber(limit))"
-        case .ratioAtLeast(let limit): "ratio >= \(shortNumber(limit))"
-        case .medianAtMost(let limit): "median <= \(shortNumber(limit))"
-        case .medianAtLeast(let limit): "median >= \(shortNumber(limit))"
-        case .atMostPeer(let factor, let more): "<= \(shortNumber(factor)) x peer + \(shortNumber(more))"
-        case .everyRunZero: "max = 0"
-        }
-    }
-}
-
-/// One line of the result: ours and the peer's, measured in turn in one run.
+/// One line of the results. `Bench/records.py` reads its JSON form, and only formats it.
 struct Row: Hashable, Sendable, Encodable {
     var name: String
     var unit: String
-    /// Of ours, and of the peer's where the peer is something that runs.
+    /// The number of accepted pairs, or of runs.
     var runs: Int
-    var ours: Spread
-    var peer: Peer
-    /// Our median over the peer's; nil when the peer's is zero.
+    /// The number of pairs that were rejected because of steal time.
+    var rejected = 0
+    /// The median of Apus.
+    var ours: Double
+    var peer: Peer?
+    /// Apus divided by the peer: the median of the paired ratios, or the ratio of the medians if the row has no pairs.
     var ratio: Double?
-    /// nil where the figure is shown for comparison only.
+    /// The 95% confidence interval of a paired ratio.
+    var interval: ClosedRange<Double>?
+    /// Only paired rows have a direction and a verdict.
+    var better: Better?
+    var verdict: Verdict?
     var goal: String?
-    var met: Bool?
+    var outcome: Goal.Outcome?
+    /// A condition of this run that the reader needs to know.
+    var remark: String?
 
     struct Peer: Hashable, Sendable, Encodable {
         var name: String
-        var spread: Spread
-
-        private enum CodingKeys: CodingKey { case name }
-
-        func encode(to encoder: any Encoder) throws {
-            try spread.encode(to: encoder)
-            var container = encoder.container(keyedBy: CodingKeys.self)
-            try container.encode(name, forKey: .name)
-        }
+        var median: Double
     }
 
-    /// - Throws: ``BenchError`` when there is nothing to compare.
+    /// Compares paired measurements.
+    ///
+    /// If all pairs are rejected, the row shows their medians with the verdict noisy.
+    init(
+        _ name: String, unit: String, better: Better, peer: String, pairs: [Pair<Double, Double>], goal: Goal? = nil, remark: String? = nil
+    ) throws(BenchError) {
+        if let pair = pairs.first(where: { !($0.ours > 0 && $0.peer > 0 && ($0.ours / $0.peer).isNormal) }) {
+            throw BenchError("\(name): cannot compare \(pair.ours) with \(pair.peer) \(unit). Both values must be positive and finite.")
+        }
+        let accepted = pairs.filter { !$0.isRejected }
+        let shown = accepted.isEmpty ? pairs : accepted
+        guard let ours = Estimate(shown.map(\.ours)), let theirs = Estimate(shown.map(\.peer)) else { throw .noValues(name) }
+        try self.init(name, unit: unit, ours: shown.map(\.ours))
+        (runs, rejected) = (accepted.count, pairs.count - accepted.count)
+        self.peer = Peer(name: peer, median: theirs.median)
+        ratio = Estimate(shown.map { $0.ours / $0.peer })?.median
+        interval = Estimate(accepted.map { $0.ours / $0.peer })?.interval
+        self.better = better
+        verdict = Verdict(interval, better: better)
+        self.remark = remark
+        let excess = Estimate(accepted.map { $0.ours - $0.peer })?.interval
+        judge(goal, Goal.Evidence(ours: ours, ratio: interval, excess: excess, verdict: verdict))
+    }
+
+    /// Compares two series that were not measured in pairs.
+    ///
+    /// The row has no verdict. Its goal is decided only if the best and the worst combination of two runs agree.
     init(_ name: String, unit: String, ours: [Double], peer: String, peers: [Double], goal: Goal? = nil) throws(BenchError) {
-        guard let mine = Spread(ours), let theirs = Spread(peers) else { throw BenchError("\(name): nothing was measured.") }
-        self.name = name
-        self.unit = unit
-        runs = ours.count
-        self.ours = mine
-        self.peer = Peer(name: peer, spread: theirs)
+        guard let mine = Estimate(ours), let theirs = Estimate(peers) else { throw .noValues(name) }
+        try self.init(name, unit: unit, ours: ours)
+        self.peer = Peer(name: peer, median: theirs.median)
         ratio = theirs.median == 0 ? nil : mine.median / theirs.median
-        self.goal = goal?.text
-        met = goal?.isMet(ours: mine, peer: theirs, ratio: ratio)
+        let ratios = peers.contains(0) ? [] : ours.flatMap { value in peers.map { value / $0 } }
+        let excesses = ours.flatMap { value in peers.map { value - $0 } }
+        judge(goal, Goal.Evidence(ours: mine, ratio: Estimate(ratios)?.range, excess: Estimate(excesses)?.range))
+    }
+
+    /// Reports a value that has no peer.
+    init(_ name: String, unit: String, ours: [Double], goal: Goal? = nil) throws(BenchError) {
+        guard let estimate = Estimate(ours) else { throw .noValues(name) }
+        (self.name, self.unit, runs, self.ours) = (name, unit, ours.count, estimate.median)
+        judge(goal, Goal.Evidence(ours: estimate))
+    }
+
+    private mutating func judge(_ goal: Goal?, _ evidence: Goal.Evidence) {
+        self.goal = goal?.text(unit: unit)
+        outcome = goal?.outcome(evidence)
     }
 }
 
@@ -105,4 +80,6 @@ struct Row: Hashable, Sendable, Encodable {
 struct BenchError: Error, CustomStringConvertible {
     var description: String
     init(_ description: String) { self.description = description }
+
+    static func noValues(_ row: String) -> BenchError { BenchError("\(row): nothing was measured.") }
 }

@@ -12,6 +12,7 @@ struct ApusSide: Side {
     /// The command line tool that is measured.
     let command: String
     var name: String { "apus \(ApusVersion.current)" }
+    var isLossless: Bool { true }
 
     /// Builds the lab and makes the first volume. A lab with local storage has one node.
     static func up(_ tools: LabTools, storage: LabStorage = .iscsi) async throws -> ApusSide {
@@ -58,18 +59,26 @@ struct ApusSide: Side {
         try await poll("the guest responds") { try await lab.guestResponds(at: GuestShape.address) }
     }
 
-    func scanMemory() async throws {
-        let (client, name) = (try client("n1"), try VMName(GuestShape.name))
-        let order = MigrationOrder(vm: name, destination: try NodeName("n2"), kind: .live, bandwidthBitsPerSecond: 8_000_000)
+    func scanMemory(_ route: Route) async throws {
+        try await waitUntilReleased(by: route.destination)
+        let (client, name) = (try client(route.source), try VMName(GuestShape.name))
+        let order = MigrationOrder(vm: name, destination: try NodeName(route.destination), kind: .live, bandwidthBitsPerSecond: 8_000_000)
         let id = try await client.startMigration(order).id
         var progress: MigrationProgress? { get async throws { try await client.migrations().first { $0.id == id }?.progress } }
         try await poll("the warm-up migration of Apus sends memory") { try await progress?.transferredBytes ?? 0 > 0 }
         _ = try await client.cancelMigration(of: name)
         try await poll("the warm-up migration of Apus is cancelled") { try await progress?.phase == .cancelled }
+        try await waitUntilReleased(by: route.destination)
     }
 
-    func move(_ guest: GuestShape) async throws -> Move {
-        try await move(from: "n1", to: "n2", ["--max-blackout", "\(guest.maxDowntimeMilliseconds)ms"])
+    /// Waits until a node has cleaned up after a VM that left it. Until then, the node rejects that VM.
+    func waitUntilReleased(_ vm: String = GuestShape.name, by node: String) async throws {
+        let client = try client(node)
+        try await poll("\(node) has released \(vm)") { try await !client.ownMachines().contains { $0.machine.name.rawValue == vm } }
+    }
+
+    func move(_ guest: GuestShape, _ route: Route) async throws -> Move {
+        try await move(from: route.source, to: route.destination, ["--max-blackout", "\(guest.maxDowntimeMilliseconds)ms"])
     }
 
     func move(_ vm: String = GuestShape.name, from source: String, to destination: String, _ options: [String]) async throws -> Move {
@@ -82,25 +91,30 @@ struct ApusSide: Side {
         do { status = try APICoding.decoder.decode(MigrationStatus.self, from: Data(result.output.utf8)) } catch {
             throw BenchError("apus vm migrate printed unexpected output: \(result.output.prefix(300)) (\(error))")
         }
-        let pause = try timestamp("resumedAt", of: status.id, on: destination) - timestamp("stoppedAt", of: status.id, on: source)
+        let pause = try await timestamp("resumedAt", of: status.id, on: destination) - timestamp("stoppedAt", of: status.id, on: source)
         return Move(seconds: took / .seconds(1), blackoutMilliseconds: pause / 1_000, transferredBytes: status.record?.transferredBytes)
     }
 
     /// Reads the time of a QEMU event, in microseconds, from the log of a node. The nodes of a lab share one clock.
-    private func timestamp(_ field: String, of migration: UUID, on node: String) throws -> Double {
-        let log = try String(contentsOfFile: lab.node(node).serviceLog, encoding: .utf8)
-        let words = log.split(separator: "\n").filter { $0.contains(migration.uuidString) }.flatMap { $0.split(separator: " ") }
-        guard let word = words.first(where: { $0.hasPrefix(field + "=") }), let time = Double(word.dropFirst(field.count + 1)) else {
-            throw BenchError("The log of \(node) has no \(field) for migration \(migration).")
+    private func timestamp(_ field: String, of migration: UUID, on node: String) async throws -> Double {
+        var time: Double?
+        try await poll("the log of \(node) has \(field) for migration \(migration)", seconds: 10) {
+            let log = try String(contentsOfFile: lab.node(node).serviceLog, encoding: .utf8)
+            let lines = log.utf8.split(separator: UInt8(ascii: "\n")).reversed().lazy.map { String(decoding: $0, as: UTF8.self) }
+            let line = lines.first { $0.contains(field + "=") && $0.contains(migration.uuidString) }
+            time = line?.split(separator: " ").first { $0.hasPrefix(field + "=") }.flatMap { Double($0.dropFirst(field.count + 1)) }
+            return time != nil
         }
-        return time
+        return time ?? .nan
     }
 
-    func setPaused(_ isPaused: Bool) async throws { try await run(["vm", isPaused ? "pause" : "resume", GuestShape.name]) }
+    func setPaused(_ isPaused: Bool, on node: String) async throws {
+        try await run(["vm", isPaused ? "pause" : "resume", GuestShape.name], on: node)
+    }
 
-    /// Runs `apus` on the first node.
-    func run(_ arguments: [String]) async throws {
-        let result = try await lab.node("n1").exec([command] + arguments, seconds: 120)
+    /// Runs `apus` on a node.
+    func run(_ arguments: [String], on node: String = "n1") async throws {
+        let result = try await lab.node(node).exec([command] + arguments, seconds: 120)
         guard result.isSuccess else { throw BenchError("apus \(arguments.joined(separator: " ")) failed: \(result.errors)") }
     }
 

@@ -4,8 +4,8 @@ import Processes
 
 /// `Bench/echo-guest.c`: a guest without an operating system that echoes TCP and UDP.
 enum EchoGuest {
-    /// Compiles the guest, and passes the path of its kernel to `body`.
-    static func withKernel<Value>(_ tools: LabTools, _ body: (String) async throws -> Value) async throws -> Value {
+    /// Compiles the guest, and passes its shape to `body`.
+    static func withShape<Value>(_ tools: LabTools, _ body: (GuestShape) async throws -> Value) async throws -> Value {
         let source = (tools.scripts as NSString).deletingLastPathComponent + "/Bench/echo-guest.c"
         let kernel = "/var/tmp/apus-echo-guest-\(UUID()).elf"
         let options = [
@@ -17,6 +17,6 @@ enum EchoGuest {
         defer { unlink(kernel) }
         // QEMU does not run as root.
         try FileManager.default.setAttributes([.posixPermissions: 0o644], ofItemAtPath: kernel)
-        return try await body(kernel)
+        return try await body(GuestShape(memoryMiB: 64, dirty: nil, echoKernel: kernel))
     }
 }

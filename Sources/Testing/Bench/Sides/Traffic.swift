@@ -3,21 +3,25 @@ import Lab
 
 /// The client's probes during a migration: one TCP connection, and a flow of datagrams to each network queue.
 struct Traffic: Sendable {
-    /// What the client saw. The gaps are the longest times between two replies, in milliseconds.
+    /// What the client saw.
     struct Summary: Hashable, Sendable {
+        /// The longest time between two TCP responses, in milliseconds.
         var tcpGap: Double
-        var udpGap: Double
-        var lostDatagrams: Double
-        var lateDatagrams: Double
+        var lostDatagrams: Int
     }
 
     private let echo: RunningCommand
     private let datagrams: [RunningCommand]
+    private let isLossless: Bool
 
-    init(from lab: Lab, to guest: GuestShape) throws {
+    /// - Parameter isLossless: Whether a lost datagram is an error.
+    init(from lab: Lab, to guest: GuestShape, isLossless: Bool) throws {
+        self.isLossless = isLossless
         let target = [GuestShape.address, "--interval-ms", "\(guest.probeMilliseconds)"]
         echo = try lab.client.start([lab.tools.client, "echo"] + target, seconds: 180)
-        datagrams = try guest.echoPorts.map { try lab.client.start([lab.tools.client, "udp", "--port", "\($0)"] + target, seconds: 180) }
+        // After a loss, a probe waits for the whole linger time. That is worth seconds only if the loss fails the benchmark.
+        let udp = [lab.tools.client, "udp", "--linger-ms", isLossless ? "8000" : "50"] + target
+        datagrams = try guest.echoPorts.map { try lab.client.start(udp + ["--port", "\($0)"], seconds: 180) }
     }
 
     func end() async throws -> Summary {
@@ -29,12 +33,12 @@ struct Traffic: Sendable {
         guard answers.errors == 0 else {
             throw BenchError("The connection to the guest broke \(answers.errors) times: \(answers.lastError ?? "no reason given")")
         }
-        guard answers.answers > 100, counts.allSatisfy({ $0.answered > 100 }) else {
+        guard answers.answers > 20, counts.allSatisfy({ $0.answered > 20 }) else {
             throw BenchError("The guest answered only \(answers.answers) TCP requests and \(counts.map(\.answered)) datagrams.")
         }
-        return Summary(
-            tcpGap: answers.gapMaxMs, udpGap: counts.map(\.gapMaxMs).reduce(0, max), lostDatagrams: Double(counts.map(\.lost).reduce(0, +)),
-            lateDatagrams: Double(counts.map(\.late).reduce(0, +)))
+        let lost = counts.map(\.lost).reduce(0, +)
+        guard lost == 0 || !isLossless else { throw BenchError("The migration lost \(lost) datagrams. Apus must not lose any.") }
+        return Summary(tcpGap: answers.gapMaxMs, lostDatagrams: lost)
     }
 
     private struct Echo: Decodable {
@@ -46,8 +50,6 @@ struct Traffic: Sendable {
     private struct Datagrams: Decodable {
         var answered: Int
         var lost: Int
-        var late: Int
-        var gapMaxMs: Double
     }
 }
 

@@ -6,6 +6,8 @@ import Lab
 /// memory unless told otherwise, and with it.
 struct VirshSide: Side {
     static let prefix = "bvirsh"
+    /// The second lab of the controls.
+    static let twinPrefix = "btwin"
     /// Reaps an exited QEMU at once, as systemd does on a real host. `virsh migrate` waits until the source's process is gone, and the
     /// init process of a container can take seconds to reap it.
     private static let subreaper = ["/usr/bin/tini", "-s", "--"]
@@ -17,6 +19,9 @@ struct VirshSide: Side {
     private let disk: VirshDisk
     private let daemons: [RunningCommand]
     private var usesTLS = false
+    /// A delay at the start of each measured migration, for the control that must come out behind.
+    var plantedDelay: Duration?
+    var isLossless: Bool { false }
 
     /// The parts of a domain that depend on the acceleration.
     private struct Hypervisor {
@@ -39,7 +44,9 @@ struct VirshSide: Side {
     /// libvirt does only once.
     ///
     /// - Parameter acceleration: The one that Apus uses on this host.
-    static func up(_ tools: LabTools, acceleration: Acceleration, storage: LabStorage = .iscsi) async throws -> VirshSide {
+    static func up(
+        _ tools: LabTools, acceleration: Acceleration, storage: LabStorage = .iscsi, prefix: String = prefix
+    ) async throws -> VirshSide {
         let scripts = (tools.scripts as NSString).deletingLastPathComponent + "/Bench"
         let (script, hypervisor) = (scripts + "/libvirt-node.sh", Hypervisor(acceleration, scripts: scripts))
         guard access(script, X_OK) == 0 else { throw BenchError("\(script) is missing. Run the benchmark from the source tree.") }
@@ -123,16 +130,16 @@ struct VirshSide: Side {
         try await GuestConsole(console).wait(for: shape.readySign)
     }
 
-    private func migrateArguments() throws -> [String] {
-        let address = try lab.node("n2").address(on: .migration) ?? ""
-        return ["migrate", "--live", GuestShape.name, "qemu+tcp://n2/system", "--migrateuri", "tcp://\(address)"]
+    private func migrateArguments(_ route: Route = Route()) throws -> [String] {
+        let address = try lab.node(route.destination).address(on: .migration) ?? ""
+        return ["migrate", "--live", GuestShape.name, "qemu+tcp://\(route.destination)/system", "--migrateuri", "tcp://\(address)"]
             + (usesTLS ? ["--tls"] : [])
     }
 
-    func scanMemory() async throws {
-        let source = try lab.node("n1")
+    func scanMemory(_ route: Route) async throws {
+        let source = try lab.node(route.source)
         // In MiB per second.
-        let migration = try source.start(["virsh", "-q"] + migrateArguments() + ["--bandwidth", "1"], seconds: 60)
+        let migration = try source.start(["virsh", "-q"] + migrateArguments(route) + ["--bandwidth", "1"], seconds: 60)
         try await poll("the warm-up migration of libvirt sends memory") {
             let statistics = try await Self.virsh(source, ["domjobinfo", GuestShape.name, "--rawstats"])
             return statistics.contains(#/memory_processed: *[1-9]/#)
@@ -141,20 +148,22 @@ struct VirshSide: Side {
         guard try await !migration.result().isSuccess else { throw BenchError("The warm-up migration of libvirt was not cancelled.") }
     }
 
-    func move(_ guest: GuestShape) async throws -> Move {
-        let source = try lab.node("n1")
+    func move(_ guest: GuestShape, _ route: Route) async throws -> Move {
+        let source = try lab.node(route.source)
         try await Self.virsh(source, ["migrate-setmaxdowntime", GuestShape.name, "\(guest.maxDowntimeMilliseconds)"])
         let start = ContinuousClock.now
-        try await Self.virsh(source, migrateArguments(), seconds: 120)
+        if let plantedDelay { try await Task.sleep(for: plantedDelay) }
+        try await Self.virsh(source, migrateArguments(route), seconds: 120)
         let took = ContinuousClock.now - start
         // At the destination, libvirt reports the time from the source's STOP event until it has resumed the guest.
-        let statistics = try await Self.virsh(try lab.node("n2"), ["domjobinfo", GuestShape.name, "--completed", "--rawstats"])
+        let statistics = try await Self.virsh(
+            try lab.node(route.destination), ["domjobinfo", GuestShape.name, "--completed", "--rawstats"])
         let downtime = statistics.firstMatch(of: #/downtime: *(\d+)/#).flatMap { Double($0.1) }
         return Move(seconds: took / .seconds(1), blackoutMilliseconds: downtime)
     }
 
-    func setPaused(_ isPaused: Bool) async throws {
-        try await Self.virsh(try lab.node("n1"), [isPaused ? "suspend" : "resume", GuestShape.name])
+    func setPaused(_ isPaused: Bool, on node: String) async throws {
+        try await Self.virsh(try lab.node(node), [isPaused ? "suspend" : "resume", GuestShape.name])
     }
 
     /// Migrates the guest and copies its disk from LUN 2 to LUN 3, as between hosts without shared storage.
