@@ -33,6 +33,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     case hyperconvergedFailover = "ceph-failover-hyperconverged"
     case cephDisk = "ceph-disk"
     case localDisk = "local-disk"
+    case localDirectory = "local-directory"
     case replication
     case siteMove = "site-move-8G"
     case siteFailover = "site-failover"
@@ -65,7 +66,7 @@ enum Benchmark: String, CaseIterable, Sendable {
             case .devicePause: PairPlan(pairs: 20, pairsPerBoot: 10)
             case .drain: PairPlan(pairs: 6, pairsPerBoot: 6)
             case .guestLoad: PairPlan(pairs: 24, pairsPerBoot: 6)
-            case .cephDisk, .localDisk, .commit, .commitMany: PairPlan(pairs: 12, pairsPerBoot: 4)
+            case .cephDisk, .localDisk, .localDirectory, .commit, .commitMany: PairPlan(pairs: 12, pairsPerBoot: 4)
             case .failoverHeld, .failoverTaken, .failoverUnderLoad: PairPlan(pairs: 6, pairsPerBoot: 6)
             default: PairPlan(pairs: 9, pairsPerBoot: 3)
             }
@@ -75,7 +76,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     /// What it is compared with runs in a lab of its own.
     var needsVirsh: Bool {
         switch self {
-        case .control, .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .guestLoad, .cephDisk, .localDisk: true
+        case .control, .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .guestLoad, .cephDisk, .localDisk, .localDirectory: true
         default: false
         }
     }
@@ -94,6 +95,7 @@ enum Benchmark: String, CaseIterable, Sendable {
         case .hyperconvergedFailover: .hyperconverged
         case .cephDisk: .cephVMs
         case .localDisk: .localVMs
+        case .localDirectory: .directoryVMs
         case .replication, .siteMove, .siteFailover, .thinSiteFailover, .linkCuts, .ageDuringBackup: .sites
         case .siteLatency, .largeDisk, .largeData: .largeDisks
         case .simulateRate, .whatIf: .rules
@@ -103,7 +105,8 @@ enum Benchmark: String, CaseIterable, Sendable {
 
 /// Benchmarks that share labs. One stage after the other: a lab that is up takes some of the machine also when it is idle.
 enum Stage: CaseIterable, Sendable {
-    case machines, cephVMs, localVMs, stream, commit, failover, cephFailover, hyperconverged, sites, largeDisks, largeCluster, rules
+    case machines, cephVMs, localVMs, directoryVMs, stream, commit, failover, cephFailover, hyperconverged
+    case sites, largeDisks, largeCluster, rules
 }
 
 /// What a stage is given.
@@ -135,9 +138,11 @@ extension Stage {
         measure: (Benchmark, () async throws -> [Row]) async throws -> Void
     ) async throws {
         switch self {
-        case .machines, .cephVMs, .localVMs:
+        case .machines, .cephVMs, .localVMs, .directoryVMs:
             let storage: LabStorage = self == .machines ? .iscsi : self == .cephVMs ? .ceph : .local
-            let apus = try await ApusSide.up(settings.tools, storage: storage)
+            let apus = try await LabStorage.$createsDirectories.withValue(self == .directoryVMs) {
+                try await ApusSide.up(settings.tools, storage: storage)
+            }
             guard let facts = try await apus.client("n1").nodes().compactMap(\.facts).first else { throw BenchError("No node responds.") }
             note("QEMU \(facts.qemuVersion), \(facts.acceleration.rawValue.uppercased())")
             let needsVirsh = wanted.contains(where: \.needsVirsh)
@@ -230,7 +235,7 @@ struct Bench: Sendable {
         case .liveQueues: try await liveMigration(benchmark, GuestShape(memoryMiB: 512, dirty: nil, queues: 2))
         case .liveAdapters: try await adapterGap(benchmark)
         case .devicePause: try await devicePause(benchmark)
-        case .guestLoad, .cephDisk, .localDisk: try await guestLoad(benchmark)
+        case .guestLoad, .cephDisk, .localDisk, .localDirectory: try await guestLoad(benchmark)
         case .quick: try await quickMigration(benchmark)
         case .drain: try await drain(benchmark)
         case .serviceMemory: try await serviceMemory(benchmark)

@@ -6,7 +6,8 @@ extension Bench {
         let virsh = try requireVirsh(benchmark)
         let guest = GuestShape(memoryMiB: 512, dirty: nil, servesLoad: true)
         let storage = apus.lab.description.storage
-        let metrics = LoadMetric.all(on: storage)
+        let metrics = LoadMetric.all(on: storage, diskGoal: .ratioAtLeast(benchmark == .localDirectory ? 0.95 : 0.8))
+        let prefix = benchmark == .localDirectory ? "directory" : storage.hasSAN ? "guest" : "\(storage)"
         func rates(_ side: some Side) async throws -> [String: Double] {
             let command =
                 [side.lab.tools.client, "load", GuestShape.address, "--seconds", "0.25"] + metrics.flatMap { ["--only", $0.key] }
@@ -26,7 +27,7 @@ extension Bench {
         return try metrics.map { metric in
             // A missing rate counts as zero, which `Row` rejects.
             try Row(
-                (storage.hasSAN ? "guest-" : "\(storage)-") + metric.name, unit: metric.unit, better: .higher,
+                "\(prefix)-\(metric.name)", unit: metric.unit, better: .higher,
                 peer: "libvirt \(virsh.version)", pairs: sampler.pairs.map { $0.value { $0[metric.key] ?? 0 } }, goal: metric.goal)
         }
     }
@@ -39,8 +40,7 @@ private struct LoadMetric {
     var unit: String
     var goal: Goal?
 
-    static func all(on storage: LabStorage) -> [LoadMetric] {
-        let diskGoal = Goal.ratioAtLeast(0.8)
+    static func all(on storage: LabStorage, diskGoal: Goal) -> [LoadMetric] {
         let random = ["read", "write"].flatMap { operation in
             [1, 32].map { LoadMetric(key: "\(operation)\($0)", name: "disk-\(operation)-\($0)", unit: "IOPS", goal: diskGoal) }
         }
