@@ -214,6 +214,43 @@ struct FailoverCoordinatorTests {
         #expect(await log.submitted.contains(.nodeDrained(node: n3.id)))
     }
 
+    @Test("the start of a drain and the new owner of its last VM each start a round of maintenance, and other changes do not")
+    func drainEvents() async throws {
+        func startsRound(after command: ClusterCommand) async throws -> Bool {
+            let coordinator = FailoverCoordinator(
+                node: n1.name, log: log, changes: Inbox(), nodes: hosts, devices: hosts, heartbeats: hosts, clock: clock,
+                logger: silentLogger)
+            await coordinator.runOneRound()
+            let rounds = await coordinator.maintenance
+            var iterator = rounds.makeAsyncIterator()
+            // This element replaces the request of the first round, if there is one.
+            rounds.put(())
+            await iterator.next()
+            try await log.commit(command)
+            await coordinator.runOneRound()
+            rounds.finish()
+            return await iterator.next() != nil
+        }
+        func migration(of vm: VMName) -> ClusterCommand {
+            .changeOwner(change: OwnerChange(machine: vm, from: n3.id, to: n2.id, epoch: 2, cause: .migration))
+        }
+        let mail = VMName(unchecked: "mail")
+        try await log.addMachine(mail, on: n3)
+        #expect(try await startsRound(after: .pauseNode(node: n3.id, drain: true, reason: "Maintenance.")))
+        #expect(try await !startsRound(after: migration(of: mail)))
+        #expect(try await startsRound(after: migration(of: web)))
+    }
+
+    @Test("a drain ends in the round that sees its last switchover, but not before that migration has finished", arguments: [false, true])
+    func drainEnd(outlastsWait: Bool) async throws {
+        try await log.commit(.pauseNode(node: n3.id, drain: true, reason: "Maintenance."))
+        await maintain()
+        await hosts.set { ($0.migrating, $0.outlastsWait) = ([web], outlastsWait) }
+        try await log.commit(.changeOwner(change: OwnerChange(machine: web, from: n3.id, to: n2.id, epoch: 2, cause: .migration)))
+        await maintain()
+        #expect(await log.submitted.contains(.nodeDrained(node: n3.id)) == !outlastsWait)
+    }
+
     @Test(
         "a drain stays within the VM's downtime limit, gives up with one error, and starts again on request",
         arguments: [(5_000, 1, [300, 300, 5_000]), (60_000, 30, [300, 60_000, 60_000]), (100, 30, [100, 100, 100])])

@@ -7,6 +7,16 @@ import NodeContext
 
 /// Nodes that are to have no machines: those that run are moved away, live where that is possible.
 extension FailoverCoordinator {
+    /// Starts a round of maintenance when a drain begins, and when its last running VM has a new owner.
+    ///
+    /// The owners of the other VMs change while their guests are paused, and a round would compete with those switchovers for the CPU.
+    func observeDrains(in state: ClusterState) {
+        let draining = state.nodes.filter { $0.value.service == .draining }
+            .mapValues { node in state.machines(ownedBy: node.id).contains { $0.desired == .running } }
+        if draining != drainingNodes, !draining.isEmpty { maintenance.put(()) }
+        drainingNodes = draining
+    }
+
     func drainNodes() async {
         guard let state = await log.stateToLead() else { return }
         let draining = state.nodes.values.filter { $0.service == .draining && $0.presence == .up }.sorted { $0.id < $1.id }
@@ -23,7 +33,7 @@ extension FailoverCoordinator {
         let migrations: [MigrationStatus]
         do throws(APIError) {
             // In this order: a machine that leaves between the two answers must not seem to stay.
-            migrations = try await nodes.migrations(from: node.name)
+            migrations = try await migrationsAfterSwitchover(from: node, state)
             known = try await nodes.machines(on: node.name)
         } catch { return logger.info("a draining node does not respond", metadata: ["node": "\(node.name)", "reason": "\(error)"]) }
         let running = known.filter { $0.runs(on: node) }
@@ -63,6 +73,17 @@ extension FailoverCoordinator {
             await note(DrainRequest.failureMessage(for: node.name), of: node.id, because: failure.reason, .error)
         else { return }
         failedDrains[node.id] = failure
+    }
+
+    /// Returns the migrations of a node. If the last ones are switching over, it first waits up to half a second for their end.
+    private func migrationsAfterSwitchover(from node: ClusterNode, _ state: ClusterState) async throws(APIError) -> [MigrationStatus] {
+        let migrations = try await nodes.migrations(from: node.name)
+        let active = migrations.filter { $0.record == nil && $0.order.site == nil }
+        // A host that shuts down stops its node service after the drain, and that service still forwards late frames.
+        guard node.isRestarting != true, !active.isEmpty, active.allSatisfy({ state.machines[$0.order.vm]?.owner != node.id })
+        else { return migrations }
+        try await nodes.waitForMigrations(active.map(\.id), from: node.name, within: .milliseconds(500))
+        return try await nodes.migrations(from: node.name)
     }
 
     /// Starts the migrations that are due.

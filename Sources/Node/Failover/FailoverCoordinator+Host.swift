@@ -1,22 +1,29 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import FenceAgents
+import Foundation
 import NodeClient
 import NodeContext
 import NodeHost
 import NodeStorage
 
 extension FailoverCoordinator {
+    /// Returns the stream of statuses of a migration.
+    package typealias MigrationStream = @Sendable (UUID) async throws -> AsyncThrowingStream<MigrationStatus, any Error>
+
     /// Creates a coordinator that acts on the real cluster.
     ///
-    /// - Parameter machines: The VM operations of this node.
+    /// - Parameters:
+    ///   - machines: The VM operations of this node.
+    ///   - followMigration: Streams the status of an outgoing migration of this node.
     package init(
         environment: NodeEnvironment, context: ClusterContext, machines: any MachineOperations, storage: StorageAccess,
-        volumes: VolumeAccess
+        volumes: VolumeAccess, followMigration: @escaping MigrationStream
     ) {
         self.init(
             node: environment.configuration.node, log: context, changes: context.delegate.placementChanges,
-            nodes: APINodes(environment: environment, local: machines),
+            nodes: APINodes(environment: environment, local: machines, followLocal: followMigration),
             devices: HostDevices(environment: environment, storage: storage, volumes: volumes),
             heartbeats: HeartbeatMonitor(
                 context: context, storage: storage, peerLease: PeerLeaseRenewal(environment: environment, engine: context.engine),
@@ -29,10 +36,27 @@ extension FailoverCoordinator {
 private struct APINodes: ClusterNodes, NodeComponent {
     let environment: NodeEnvironment
     let local: any MachineOperations
+    let followLocal: FailoverCoordinator.MigrationStream
 
     func facts(of node: NodeName) async throws(APIError) -> NodeFacts { try await operations(of: node, seconds: 2).facts() }
     func machines(on node: NodeName) async throws(APIError) -> [VMStatus] { try await operations(of: node).ownMachines() }
     func migrations(from node: NodeName) async throws(APIError) -> [MigrationStatus] { try await operations(of: node).ownMigrations() }
+    func waitForMigrations(_ ids: [UUID], from name: NodeName, within timeout: Duration) async throws(APIError) {
+        let peer = name == node ? nil : try client(of: name, seconds: 5)
+        do {
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask {
+                    for id in ids {
+                        let statuses = if let peer { try await peer.followMigration(id) } else { try await followLocal(id) }
+                        _ = try await statuses.first { $0.record != nil }
+                    }
+                }
+                group.addTask { await pause(for: timeout) }
+                defer { group.cancelAll() }
+                try await group.next()
+            }
+        } catch { throw error as? APIError ?? self.error(.unreachable, "Cannot follow the migrations of \(name): \(error)") }
+    }
     func tasks(of name: NodeName) async throws(APIError) -> [ClusterTask] {
         if name == node { return await environment.jobs.tasks() }
         return try await client(of: name, seconds: 5).call(Endpoints.ownTasks)

@@ -34,6 +34,10 @@ package actor FailoverCoordinator {
     var departures: [VMName: Departure] = [:]
     /// The drains that have given up on a VM.
     var failedDrains: [NodeID: FailedDrain] = [:]
+    /// Starts a round of ``maintainNodes()``.
+    let maintenance = Inbox<Void>(keepsLast: true)
+    /// Whether each draining node owned a running VM at the last change of the configuration.
+    var drainingNodes: [NodeID: Bool] = [:]
     var misses = Misses()
     var runningVMs = RunningVMIndex()
     /// The current step of the rolling update, and when it started or last made progress.
@@ -74,7 +78,8 @@ package actor FailoverCoordinator {
             group.addTask { repeat { self.changes.put(()) } while await self.clock.sleep(about: .seconds(1)) }
             group.addTask { await self.heartbeats.run() }
             // Maintenance asks the nodes, and one that has just died does not answer. Its VMs must not wait for that.
-            group.addTask { repeat { await self.maintainNodes() } while await self.clock.sleep(about: .milliseconds(500)) }
+            group.addTask { for await _ in self.maintenance { await self.maintainNodes() } }
+            group.addTask { repeat { self.maintenance.put(()) } while await self.clock.sleep(about: .milliseconds(500)) }
             group.addTask { repeat { await self.reassignReleasedVMs() } while await self.clock.sleep(about: .milliseconds(250)) }
             for await _ in changes { await failOver(in: &group) }
         }
@@ -94,6 +99,7 @@ package actor FailoverCoordinator {
         }
         for node in takeLostNodes(state, ring: await log.ring) { group.addTask { await self.fence(node) } }
         await moveOrphans()
+        observeDrains(in: state)
     }
 
     /// Performs one round of the work that is not urgent.

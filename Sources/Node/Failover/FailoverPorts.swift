@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Foundation
 
 /// The requests that the leader sends to a node, which can be the leader itself.
 protocol ClusterNodes: Sendable {
@@ -8,6 +9,8 @@ protocol ClusterNodes: Sendable {
     func machines(on node: NodeName) async throws(APIError) -> [VMStatus]
     /// The outgoing migrations of the node: those in progress, then the finished ones, newest first.
     func migrations(from node: NodeName) async throws(APIError) -> [MigrationStatus]
+    /// Returns when these outgoing migrations have finished, or after the timeout.
+    func waitForMigrations(_ ids: [UUID], from node: NodeName, within timeout: Duration) async throws(APIError)
     func tasks(of node: NodeName) async throws(APIError) -> [ClusterTask]
     func startMigration(_ order: MigrationOrder, on node: NodeName) async throws(APIError)
     /// Asks a node to remove the registration of another node from the volumes. Returns the proof.

@@ -118,7 +118,8 @@ public struct NodeService: Service {
                 placement: PlacementService(environment: environment, machines: machines), protection: protection,
                 condition: ConditionMonitor(environment: environment, context: context, storage: storage, volumes: access, host: host),
                 failover: FailoverCoordinator(
-                    environment: environment, context: context, machines: machines, storage: storage, volumes: access),
+                    environment: environment, context: context, machines: machines, storage: storage, volumes: access,
+                    followMigration: { [machines] in try await machines.followMigration($0) }),
                 notifier: Notifier(context: context, logger: logger), imports: try ImportService(machines: machines))
             context.delegate.use(storage, environment.gate)
             try await context.open(for: membership, machineGroup: host.machineUser.groupID, now: Date(), logger: logger)

@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Executors
+import Foundation
 import Membership
 import NodeContext
 import NodeStorage
@@ -93,6 +94,7 @@ actor SimulatedFailover: LeaderLog, ClusterNodes, FencingDevices, StorageHeartbe
     func machines(on node: NodeName) throws(APIError) -> [VMStatus] { throw Self.unused }
     func tasks(of node: NodeName) throws(APIError) -> [ClusterTask] { throw Self.unused }
     func migrations(from node: NodeName) throws(APIError) -> [MigrationStatus] { throw Self.unused }
+    func waitForMigrations(_ ids: [UUID], from node: NodeName, within timeout: Duration) throws(APIError) { throw Self.unused }
     func startMigration(_ order: MigrationOrder, on node: NodeName) throws(APIError) { throw Self.unused }
     func hostUpdate(of node: NodeName) throws(APIError) -> HostUpdate { throw Self.unused }
     func perform(_ work: HostWork, on node: NodeName) throws(APIError) { throw Self.unused }

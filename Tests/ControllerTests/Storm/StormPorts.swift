@@ -144,6 +144,7 @@ extension StormPorts: ClusterNodes {
     func machines(on node: NodeName) throws(APIError) -> [VMStatus] { throw unsupported }
     func tasks(of node: NodeName) throws(APIError) -> [ClusterTask] { throw unsupported }
     func migrations(from node: NodeName) throws(APIError) -> [MigrationStatus] { throw unsupported }
+    func waitForMigrations(_ ids: [UUID], from node: NodeName, within timeout: Duration) throws(APIError) { throw unsupported }
     func startMigration(_ order: MigrationOrder, on node: NodeName) throws(APIError) { throw unsupported }
     func hostUpdate(of node: NodeName) throws(APIError) -> HostUpdate { throw unsupported }
     func perform(_ work: HostWork, on node: NodeName) throws(APIError) { throw unsupported }

@@ -27,6 +27,8 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
         /// What the heartbeat of a lost node reports; nil if it has stopped.
         var heartbeat: StorageHeartbeat.Condition?
         var migrating: Set<VMName> = []
+        /// Whether the migrations still run after the leader has waited for them.
+        var outlastsWait = false
         /// What each running migration has sent.
         var sentBytes: UInt64 = 0
         /// The pass in which the other migrations have failed.
@@ -80,6 +82,10 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
                 id: migrationID, order: order, source: node, progress: MigrationProgress(phase: isRunning ? .transferring : .failed),
                 record: isRunning ? nil : failure)
         }
+    }
+
+    func waitForMigrations(_ ids: [UUID], from node: NodeName, within timeout: Duration) {
+        if !faults.outlastsWait { faults.migrating = [] }
     }
 
     func tasks(of node: NodeName) -> [ClusterTask] {

@@ -13,7 +13,7 @@ extension MembershipService {
         let node = try await self.node(named: target)
         // A host that shuts down stops the VMs that cannot leave it.
         if request.drain, request.untilUp != true { try await requireDrainable(node) }
-        let (engine, by) = (context.engine, requester)
+        let (context, engine, by) = (context, context.engine, requester)
         let resume: @Sendable (Job) async throws(APIError) -> Void = { (_) async throws(APIError) in
             _ = try await self.resumeNode(target, ResumeNodeRequest(failback: false))
         }
@@ -27,7 +27,7 @@ extension MembershipService {
                     node: node.id, drain: request.drain, reason: "Requested by \(by).", untilUp: request.untilUp == true ? true : nil),
                 requestedBy: nil)
             guard request.drain else { return "\(target) is paused and accepts no new VMs. Its current VMs keep running." }
-            return try await Self.awaitDrained(node, since: from, engine, report)
+            return try await Self.awaitDrained(node, since: from, context, report)
         }
     }
 
@@ -44,9 +44,9 @@ extension MembershipService {
 
     /// Tells which machines have left, and why others have not, until none is left.
     private static func awaitDrained(
-        _ node: ClusterNode, since first: UInt64, _ engine: MemberRunner, _ report: @Sendable (String) async -> Void
+        _ node: ClusterNode, since first: UInt64, _ context: ClusterContext, _ report: @Sendable (String) async -> Void
     ) async throws -> String {
-        return try await following(node, since: first, engine, report) { state in
+        return try await following(node, since: first, context, report) { state in
             guard let now = state.nodes[node.id] else { return "\(node.name) is no longer a cluster member." }
             switch (now.presence, now.service) {
             case (.up, .draining):
@@ -70,7 +70,7 @@ extension MembershipService {
 
     public func resumeNode(_ target: NodeName, _ request: ResumeNodeRequest) async throws(APIError) -> ClusterChange {
         let node = try await self.node(named: target)
-        let (engine, by) = (context.engine, requester)
+        let (context, engine, by) = (context, context.engine, requester)
         let resume = ClusterCommand.resumeNode(node: node.id, failback: request.failback ? true : nil)
         let from = await engine.configuration()?.lastEventID ?? 0
         // It ends the draining that was ordered here, which may be waiting for a machine that cannot leave.
@@ -87,7 +87,7 @@ extension MembershipService {
         return try await begin(.resumeNode, of: target.rawValue, goal: .resumed(name: target)) { report in
             if !endsDraining { try await engine.propose(resume, requestedBy: by) }
             guard request.failback else { return "\(target) is resumed and accepts VMs again." }
-            return try await Self.following(node, since: from, engine, report) { state in
+            return try await Self.following(node, since: from, context, report) { state in
                 guard let now = state.nodes[node.id], now.takesMachines else {
                     throw APIError(.failed, "\(target) no longer accepts VMs.")
                 }
@@ -101,13 +101,18 @@ extension MembershipService {
 
     /// Reports the moves of machines, and what keeps them, until there is something to say at the end.
     private static func following(
-        _ node: ClusterNode, since first: UInt64, _ engine: MemberRunner, _ report: @Sendable (String) async -> Void,
+        _ node: ClusterNode, since first: UInt64, _ context: ClusterContext, _ report: @Sendable (String) async -> Void,
         until end: (ClusterState) throws -> String?
     ) async throws -> String {
         var last = first
+        var seen: UInt64?
         while true {
-            try await Task.sleep(for: .milliseconds(100))
-            guard let state = await engine.configuration() else { continue }
+            // Each step of a drain records an event. A failback can also end without one, for example when its VM is stopped.
+            _ = try await context.delegate.wait(within: .seconds(1)) { [seen] in
+                await context.engine.configuration().map { $0.lastEventID != seen } ?? false
+            }
+            guard let state = await context.engine.configuration() else { continue }
+            seen = state.lastEventID
             for event in state.history where event.id > last {
                 last = event.id
                 guard event.kind == .machineMoved || event.kind == .noted && event.node == node.id else { continue }

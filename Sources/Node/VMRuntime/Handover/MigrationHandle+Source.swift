@@ -79,11 +79,14 @@ extension MigrationHandle {
     private func attend(_ runner: SourceRunner) async {
         // The service stops, and the next one sees to the rest.
         guard let ending = await runner.run() else { return }
+        // First, because the leader lists the VMs of a draining node as soon as the migration has its record.
+        if case .moved = ending {
+            setRecord(record.map { OwnershipRecord(vmID: $0.vmID, owner: runner.order.destination, epoch: $0.epoch + 1) })
+        }
         if let record = await runner.record { tools.departures.note(record) }
         tools.departures.noteSent(runner.id)
         switch ending {
         case .moved:
-            setRecord(record.map { OwnershipRecord(vmID: $0.vmID, owner: runner.order.destination, epoch: $0.epoch + 1) })
             await runner.local.channels.end(.moved)
             await forwardLateFrames(of: runner)
             // What cannot be ended or removed now the next look finds: a machine whose record names another node.
