@@ -1,6 +1,7 @@
 import Foundation
 import SeededRandom
 import Testing
+import UnixSockets
 
 @testable import MemoryRelay
 
@@ -73,6 +74,37 @@ struct MemoryRelayTests {
         #expect(Self.read(1, from: destination).isEmpty)
         close(destination)
         #expect(try sender.result()?.get().problem == nil && receiver.result()?.get().problem == nil)
+    }
+
+    @Test("A sender that starts first confirms its destination when the receiver has accepted it, and then outlives the node service")
+    func earlySender() throws {
+        let stand = try RelayStand()
+        let (sender, service, path) = try stand.sendOnRequest()
+        for part in ["127.0.0.1 ", "\(stand.port)\n"] { Self.write(Array(part.utf8)[...], to: service) }
+        #expect(!isReady(service, for: POLLIN, until: .now + .milliseconds(50)))
+        let receiver = try stand.receive()
+        #expect(Self.read(1, from: service) == [1])
+        close(service)
+        let source = try UnixSocket.open(path)
+        Self.write([6, 7], to: source)
+        let destination = try #require(try stand.arrival())
+        #expect(Self.read(2, from: destination) == [6, 7])
+        close(source)
+        #expect(Self.read(1, from: destination).isEmpty)
+        close(destination)
+        #expect(try #require(sender.result()).get().problem == nil)
+        #expect(try #require(receiver.result()).get().problem == nil)
+    }
+
+    @Test(
+        "A sender exits if the node service closes its connection without a valid request",
+        arguments: ["", "127.0.0.1 80", "127.0.0.1\n", "127.0.0.1 65536\n", String(repeating: "1", count: 200)])
+    func abandonedSender(request: String) throws {
+        let stand = try RelayStand()
+        let (sender, service, _) = try stand.sendOnRequest()
+        Self.write(Array(request.utf8)[...], to: service)
+        close(service)
+        #expect(sender.result() == .failure(.noDestination))
     }
 
     struct Stranger: CustomTestStringConvertible, Sendable {

@@ -78,6 +78,16 @@ final class RelayStand {
         return (RunningRelay(relay, listener: listener), source)
     }
 
+    /// The relay of n1 that waits for its destination, the connection of its node service, and the socket for its QEMU.
+    func sendOnRequest() throws -> (relay: RunningRelay, service: Int32, path: String) {
+        let path = folder + "/leaving.sock"
+        let listener = try Self.listener(at: path)
+        let relay = MemoryRelay(
+            way: .sendOnRequest, peer: "n2", migration: Self.migration, identityFolder: try identity(of: "n1", in: "lab"), user: 0, group: 0
+        )
+        return (RunningRelay(relay, listener: listener), try UnixSocket.open(path), path)
+    }
+
     /// What the QEMU of n2 gets; nil when nothing came in time.
     func arrival(within limit: Duration = .seconds(10)) throws -> Int32? {
         guard let socket = try accept(on: destination, until: .now + limit) else { return nil }

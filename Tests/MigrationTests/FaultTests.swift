@@ -163,6 +163,10 @@ extension MigrationTests {
                     #expect(rest == end)
 
                     try await machine.quiet()
+                    let hasNoRelay = try await eventually(within: 90) {
+                        stage.lab.nodes.allSatisfy { $0.member.processes(named: "apus-relay").isEmpty }
+                    }
+                    #expect(hasNoRelay)
                     let retry = try await machine.migrate(to: other(end.node))
                     #expect(retry.outcome == .completed, "\(retry)")
                     let last = try await machine.settle(within: 20)

@@ -10,6 +10,11 @@ public struct MemoryRelay: Sendable {
     public enum Way: Hashable, Sendable {
         /// QEMU here sends; the other node's relay listens there.
         case send(address: String, port: UInt16)
+        /// Like ``send(address:port:)``, for a relay that starts before the destination is known.
+        ///
+        /// The first client of the listener is the node service. It writes `ADDRESS PORT` and a newline, and receives one byte when the
+        /// other relay has accepted the connection. If it closes the connection without a request, the relay exits.
+        case sendOnRequest
         /// QEMU here listens at this Unix socket.
         case receive(socket: String)
     }
@@ -51,7 +56,15 @@ public struct MemoryRelay: Sendable {
         defer { shutdown(listener, Int32(SHUT_RDWR)) }
         let context = try readIdentity()
         try giveUpPrivileges()
-        let first = try open(listener, context, isFirst: true)
+        guard way == .sendOnRequest else { return try serve(listener, context, request: nil) }
+        let request = try DestinationRequest(from: listener, acceptWithin: Self.handshake)
+        var sender = self
+        sender.way = .send(address: request.address, port: request.port)
+        return try sender.serve(listener, context, request: request)
+    }
+
+    private func serve(_ listener: Int32, _ context: TLSContext, request: DestinationRequest?) throws(RelayError) -> RelayReport {
+        let first = try open(listener, context, isFirst: true, request: request)
         // QEMU opens further connections for multifd channels, or for urgent pages in post-copy. The first one is the migration.
         Thread.detachNewThread {
             do throws(RelayError) {
@@ -75,7 +88,7 @@ public struct MemoryRelay: Sendable {
         }
     }
 
-    private var isSender: Bool { if case .send = way { true } else { false } }
+    private var isSender: Bool { if case .receive = way { false } else { true } }
 
     private struct Ends: Sendable {
         var session: TLSSession
@@ -85,13 +98,17 @@ public struct MemoryRelay: Sendable {
     }
 
     /// Opens the next connection from QEMU to QEMU. They reach the other one in the order in which this one opens them, by which it knows them.
-    private func open(_ listener: Int32, _ context: TLSContext, isFirst: Bool) throws(RelayError) -> Ends {
+    private func open(
+        _ listener: Int32, _ context: TLSContext, isFirst: Bool, request: DestinationRequest? = nil
+    ) throws(RelayError) -> Ends {
         let end = ContinuousClock.now + (isFirst ? Self.patience : .seconds(1_000_000))
         switch way {
+        case .sendOnRequest: throw .noDestination
         case .send(let address, let port):
             // The first is ready before QEMU sends anything, because then the guest may stand still.
             let early = isFirst ? try reachAll(address, port, context, besides: connections > 1 ? connections : 0) : nil
             if isFirst { note("ready") }
+            request?.confirm()
             let local = LocalSocket(try awaitQEMU(listener, besides: early?.session, until: end))
             let (session, lanes) = if let early { early } else { try reachAll(address, port, context, besides: 0) }
             try session.say(until: .now + Self.handshake)
@@ -244,6 +261,8 @@ public enum RelayError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Somebody was there, and was not whom the migration expects, or did not take us for that.
     case refused(peer: String, String)
     case silence
+    /// The node service closed its connection without a valid request.
+    case noDestination
 
     public var description: String {
         switch self {
@@ -253,6 +272,7 @@ public enum RelayError: Error, Hashable, Sendable, CustomStringConvertible {
         case .system(let doing, let error): "\(doing) failed: \(String(cString: strerror(error)))."
         case .refused(let peer, let reason): "Cannot open a migration stream between this node and \(peer): \(reason)."
         case .silence: "Timed out waiting for the sender or the receiver to connect."
+        case .noDestination: "The node service did not specify a destination."
         }
     }
 }

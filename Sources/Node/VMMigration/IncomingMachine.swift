@@ -18,6 +18,8 @@ package actor IncomingMachine {
     /// nil for a guest without adapters.
     private let networks: HostNetworks?
     private let logger: Logger
+    /// The port of a relay that was started together with QEMU.
+    private let relayPort: Int?
     private var ready: IncomingReady?
     private var injectors: [String: FrameInjector] = [:]
     private var resumedAt: Int64?
@@ -46,7 +48,11 @@ package actor IncomingMachine {
     private static let olderSourceTimeout = Duration.seconds(3)
 
     /// - Parameter runsSince: When it was found running, if it was.
-    package init(offer: IncomingOffer, local: LocalMachine, networks: HostNetworks? = nil, runsSince: Date? = nil, logger: Logger) {
+    package init(
+        offer: IncomingOffer, local: LocalMachine, networks: HostNetworks? = nil, relayPort: Int? = nil, runsSince: Date? = nil,
+        logger: Logger
+    ) {
+        self.relayPort = relayPort
         self.networks = networks
         resumedAt = runsSince.map { Int64($0.timeIntervalSince1970 * 1e6) }
         self.offer = offer
@@ -74,7 +80,11 @@ package actor IncomingMachine {
         var ready: IncomingReady
         if isRelayed {
             try await monitor.execute(.migrateIncoming(at: "unix:" + folder.arrivingSocket(for: .memory)))
-            ready = try await relay(.memory, on: address, with: streams)
+            if let relayPort {
+                ready = IncomingReady(address: address, port: relayPort, isRelay: true)
+            } else {
+                ready = try await relay(.memory, on: address, with: streams)
+            }
         } else {
             try MemoryStreams.forget(in: folder)
             try await monitor.execute(.migrateIncoming(at: "tcp:\(IncomingReady(address: address, port: 0).hostAndPort)"))

@@ -61,14 +61,20 @@ package struct QEMUTransfer: Sendable {
 
     /// Opens the way to the destination: by relays, or by QEMU's own TLS to a node that has none yet.
     ///
+    /// - Parameter sender: A relay that was started in advance. It is replaced if the destination has declined multifd.
     /// - Returns: What ``start(by:)`` wants.
-    package func open(_ ready: IncomingReady, at destination: NodeName, for local: LocalMachine) async throws -> String {
+    package func open(
+        _ ready: IncomingReady, at destination: NodeName, for local: LocalMachine, sender: SendingRelay? = nil
+    ) async throws -> String {
         let isRelayed = ready.isRelay == true
         if !isRelayed { try await MigrationSetup.addCredentials(endpoint: .client, of: streams, to: local) }
         try await monitor.execute(
             .migrateSetParameters(
                 QMPMigrationParameters(tlsCredentials: isRelayed ? "" : MigrationSetup.credentials, tlsHostname: destination.rawValue)))
         if let channels = ready.multifdChannels { try await MigrationSetup.enableMultifd(channels: channels, in: monitor) }
+        if isRelayed, let sender, sender.isMultifd == (ready.multifdChannels != nil) {
+            return try await "unix:" + sender.connect(to: ready.address, port: ready.port)
+        }
         return try await self.way(to: ready, at: destination, from: local.process.folder)
     }
 

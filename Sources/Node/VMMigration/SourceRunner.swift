@@ -26,6 +26,8 @@ package actor SourceRunner {
     private var switchover: Switchover
     private var machine = StayingMachine()
     private var account = MigrationAccount()
+    /// The relay that waits for the destination. It is kept while the destination is busy, and exits when it is released.
+    private var sender: SendingRelay?
     private var lastStatistics = ContinuousClock.now
     private var bitmaps: BitmapTransfer { BitmapTransfer(local: local, migration: id, logger: tools.logger) }
 
@@ -114,6 +116,7 @@ package actor SourceRunner {
             }
             return nil
         }
+        sender = nil
         guard let ending else {
             await switchover.frames.close(hasMoved: false)
             account.end()
@@ -300,6 +303,7 @@ package actor SourceRunner {
             let channels = compression.allowsMultifd ? MigrationSetup.multifdChannels(tools.streams.connections, in: local.monitor) : nil
             // These take no time, because the destination builds the machine meanwhile.
             async let isReached: Void = reachDestination()
+            async let relay = startSender(isMultifd: channels != nil)
             async let setup = setUpTransfer(allowedBlackout: allowedBlackout, compression: compression)
             // A VM migrates only after its live restore, but this copy names the backup until the next reconciliation.
             var machine = local.machine
@@ -314,7 +318,8 @@ package actor SourceRunner {
             transfer.trackedDisks = ready.trackedDisks ?? []
             // The setup resets the capabilities, so it must finish before multifd is enabled.
             let prepared = await setup
-            let way = try await transfer.open(ready, at: order.destination, for: local)
+            let way = try await transfer.open(ready, at: order.destination, for: local, sender: relay)
+            sender = nil
             transfer.way = prepared.map { way }
             tell(.destinationReady)
         } catch is CancellationError {
@@ -323,6 +328,14 @@ package actor SourceRunner {
         } catch {
             tell(.destinationFailed("\(error)"))
         }
+    }
+
+    private func startSender(isMultifd: Bool) async throws -> SendingRelay {
+        if let sender { return sender }
+        let started = try await tools.streams.startSender(
+            of: id, from: local.process.folder, to: order.destination.rawValue, isMultifd: isMultifd)
+        sender = started
+        return started
     }
 
     /// QEMU can neither be told how long to try to connect, nor cancelled while it does: that the migration network joins the nodes must be

@@ -20,13 +20,14 @@ struct RelayCommand: ParsableCommand {
     @Option(help: "The group ID of that user.") var group: UInt32
     @Option(help: "Send to the peer's relay at this address.") var sendTo: String?
     @Option(help: "The port of the peer's relay.") var port: UInt16?
+    @Flag(help: "Send to the address and port that the first client of the listening socket specifies.") var sendOnRequest = false
     @Option(help: "Deliver the received memory to this socket of the destination VM.") var deliverTo: String?
 
     @Option(help: "The number of parallel connections.") var connections = 1
 
     func validate() throws {
-        guard (sendTo != nil) == (port != nil), (sendTo != nil) != (deliverTo != nil) else {
-            throw ValidationError("Specify either --send-to with --port, or --deliver-to.")
+        guard (sendTo != nil) == (port != nil), [sendTo != nil, sendOnRequest, deliverTo != nil].count(where: \.self) == 1 else {
+            throw ValidationError("Specify one of --send-to with --port, --send-on-request, and --deliver-to.")
         }
         guard 1...MemoryRelay.connectionLimit ~= connections else {
             throw ValidationError("--connections must be 1 to \(MemoryRelay.connectionLimit).")
@@ -34,8 +35,8 @@ struct RelayCommand: ParsableCommand {
     }
 
     func run() throws {
-        let way: MemoryRelay.Way
-        if let sendTo, let port { way = .send(address: sendTo, port: port) } else { way = .receive(socket: deliverTo ?? "") }
+        var way = deliverTo.map(MemoryRelay.Way.receive) ?? .sendOnRequest
+        if let sendTo, let port { way = .send(address: sendTo, port: port) }
         let relay = MemoryRelay(
             way: way, peer: peer, migration: migration, identityFolder: identity, user: user, group: group, connections: connections)
         // OpenSSL writes to sockets whose other end may be gone.

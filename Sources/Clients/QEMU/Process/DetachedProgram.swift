@@ -62,6 +62,13 @@ public struct DetachedProgram: Hashable, Sendable {
     /// SIGKILL, and waits until it is gone.
     public func end() async { await ProcessHandle(identity)?.end() }
 
+    /// Like ``end()``, on the calling thread, which waits for at most two seconds.
+    func endBlocking() {
+        guard let handle = ProcessHandle(identity) else { return }
+        handle.kill()
+        _ = handle.waitBlocking(milliseconds: 2_000)
+    }
+
     static func spawn(
         _ program: String, _ arguments: [String], input: Int32 = -1, log: Int32, record: Int32, user: UInt32, group: UInt32,
         groups: [UInt32]

@@ -37,14 +37,16 @@ public struct MachineProcess: Sendable {
     ///
     /// The folder is made anew. Files with secrets are gone when this returns, whether it succeeds or not.
     ///
-    /// - Parameter deadline: For QEMU to become ready; a disk that does not answer shows here. It is renewed while QEMU uses CPU time.
+    /// - Parameters:
+    ///   - deadline: For QEMU to become ready; a disk that does not answer shows here. It is renewed while QEMU uses CPU time.
+    ///   - relay: The relay of an incoming migration, which starts together with QEMU.
     /// - Throws: ``MachineProcessError``; then no process is left.
     public static func start(
         _ commandLine: QEMUCommandLine, folder: MachineFolder, user: MachineUser, program: String = "/usr/bin/qemu-system-x86_64",
-        deadline: Duration = .seconds(20)
+        deadline: Duration = .seconds(20), relay: ReceivingRelay? = nil
     ) async throws(MachineProcessError) -> MachineProcess {
         try await onOwnThread("start \(folder.path)") { () throws(MachineProcessError) in
-            try startBlocking(commandLine, folder: folder, user: user, program: program, deadline: deadline)
+            try startBlocking(commandLine, folder: folder, user: user, program: program, deadline: deadline, relay: relay)
         }
     }
 
@@ -118,14 +120,16 @@ extension MachineProcess {
         MachineFolder.tail(of: folder.processRecord, byteCount: 64).flatMap(ProcessIdentity.init(record:))
     }
 
-    /// As ``start(_:folder:user:program:deadline:)``, on the calling thread.
+    /// As ``start(_:folder:user:program:deadline:relay:)``, on the calling thread.
     static func startBlocking(
-        _ commandLine: QEMUCommandLine, folder: MachineFolder, user: MachineUser, program: String, deadline: Duration
+        _ commandLine: QEMUCommandLine, folder: MachineFolder, user: MachineUser, program: String, deadline: Duration,
+        relay: ReceivingRelay? = nil
     ) throws(MachineProcessError) -> MachineProcess {
         try folder.requireNoProcess()
         MachineTPM.end(in: folder)
         try folder.create(for: user)
         do throws(MachineProcessError) {
+            try relay?.start(in: folder, for: user)
             try commandLine.tpm?.start(in: folder, for: user)
             for (name, secret) in commandLine.secrets { try folder.write(Array(secret.utf8), to: name, for: user) }
             for (name, bytes) in commandLine.files { try folder.write(bytes, to: name, for: user) }
@@ -134,6 +138,7 @@ extension MachineProcess {
             try removeSecrets(of: commandLine, in: folder)
             return MachineProcess(folder: folder, handle: handle, user: user, arguments: commandLine.arguments)
         } catch {
+            DetachedProgram.running(record: folder.relayRecord(of: .memory))?.endBlocking()
             try removeSecrets(of: commandLine, in: folder)
             MachineTPM.end(in: folder)
             throw error

@@ -39,19 +39,28 @@ public struct MemoryStreams: Sendable {
         _ cargo: RelayCargo = .memory, of migration: UUID, from folder: MachineFolder, to destination: String, at address: String,
         port: Int, isMultifd: Bool = false
     ) async throws(MachineProcessError) -> String {
+        try await startSender(cargo, of: migration, from: folder, to: destination, isMultifd: isMultifd).connect(to: address, port: port)
+    }
+
+    /// Starts the sending relay before the address of the other relay is known. See ``send(_:of:from:to:at:port:isMultifd:)``.
+    public func startSender(
+        _ cargo: RelayCargo = .memory, of migration: UUID, from folder: MachineFolder, to destination: String, isMultifd: Bool = false
+    ) async throws(MachineProcessError) -> SendingRelay {
         await Self.end(cargo, in: folder)
         return try await onOwnThread("send \(folder.path)") { () throws(MachineProcessError) in
             let socket = folder.leavingSocket(for: cargo)
             try folder.remove(socket)
-            let listener = try ListeningSocket(path: socket, for: user)
-            let (program, relay) = try start(
-                ["--send-to", address, "--port", "\(port)", "--connections", "\(cargo == .memory && !isMultifd ? connections : 1)"],
-                listener, cargo,
-                migration, with: destination, in: folder)
-            try DetachedProgram.awaitStart(of: program, as: relay, log: folder.relayLog(of: cargo)) {
-                Self.words(of: cargo, in: folder) == Self.readiness
+            let listener = try ListeningSocket(path: socket)
+            // The relay takes its first client for the service, so QEMU gets access only afterward.
+            let control = try SendingRelay.Connection(to: socket)
+            guard chown(socket, user.userID, user.groupID) == 0 else {
+                throw .file(path: socket, operation: "changing its owner to \(user.name)", errno: errno)
             }
-            return socket
+            let count = cargo == .memory && !isMultifd ? connections : 1
+            let (program, relay) = try start(
+                ["--send-on-request", "--connections", "\(count)"], listener, cargo, migration, with: destination, in: folder)
+            return SendingRelay(
+                isMultifd: isMultifd, socket: socket, control: control, program: program, process: relay, log: folder.relayLog(of: cargo))
         }
     }
 
@@ -65,10 +74,9 @@ public struct MemoryStreams: Sendable {
         _ cargo: RelayCargo = .memory, of migration: UUID, into folder: MachineFolder, from source: String, on address: String
     ) async throws(MachineProcessError) -> Int {
         try await onOwnThread("receive \(folder.path)") { () throws(MachineProcessError) in
-            let listener = try ListeningSocket(address: address)
-            let port = try listener.port
-            _ = try start(["--deliver-to", folder.arrivingSocket(for: cargo)], listener, cargo, migration, with: source, in: folder)
-            return port
+            let relay = try ReceivingRelay(cargo, of: migration, from: source, on: address, identityFolder: identityFolder)
+            try relay.start(in: folder, for: user)
+            return relay.port
         }
     }
 
@@ -92,7 +100,7 @@ public struct MemoryStreams: Sendable {
         try takeBack()
     }
 
-    private func start(
+    func start(
         _ arguments: [String], _ listener: borrowing ListeningSocket, _ cargo: RelayCargo, _ migration: UUID, with peer: String,
         in folder: MachineFolder
     ) throws(MachineProcessError) -> (program: String, ProcessIdentity) {
@@ -111,9 +119,6 @@ public struct MemoryStreams: Sendable {
             program, arguments + common, input: listener.descriptor, log: log, record: record, user: 0, group: 0, groups: [])
         return (program, relay)
     }
-
-    /// What a relay says when the other node has let it in.
-    private static let readiness = "ready"
 
     /// What the relay of the machine's last stream said, of how much it carried or why it did not.
     public static func words(of cargo: RelayCargo = .memory, in folder: MachineFolder) -> String? {
@@ -137,12 +142,10 @@ public struct MemoryStreams: Sendable {
 struct ListeningSocket: ~Copyable {
     let descriptor: Int32
 
-    /// A Unix socket for QEMU.
-    init(path: String, for user: MachineUser) throws(MachineProcessError) {
+    /// A Unix socket.
+    init(path: String) throws(MachineProcessError) {
         let descriptor = Self.listen(AF_UNIX) { UnixSocket.bind($0, to: path) }
-        guard descriptor >= 0, chown(path, user.userID, user.groupID) == 0 else {
-            throw Self.failure(path, closing: descriptor)
-        }
+        guard descriptor >= 0 else { throw Self.failure(path, closing: descriptor) }
         self.descriptor = descriptor
     }
 

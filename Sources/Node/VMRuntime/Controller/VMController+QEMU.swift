@@ -64,11 +64,11 @@ extension VMController {
     /// Builds the machine: adapters, QEMU, monitor. It does not run yet.
     func build(
         _ machine: VirtualMachine, _ layout: HardwareLayout, generationID: UUID?, acceleration: Acceleration, incoming: Bool,
-        loadsMemory: Bool = false
+        loadsMemory: Bool = false, relay: ReceivingRelay? = nil
     ) async throws -> LocalMachine {
         let launch = Launch(
             machine: machine, folder: folder, layout: layout, generationID: generationID, acceleration: acceleration, isIncoming: incoming,
-            loadsMemory: loadsMemory)
+            loadsMemory: loadsMemory, relay: relay)
         var started: MachineProcess?
         copies.revision += 1
         isLaunching = true

@@ -32,6 +32,8 @@ struct Launch: Sendable {
     var isIncoming: Bool
     /// QEMU waits for a memory image. Unlike in a migration, this node already owns the VM.
     var loadsMemory = false
+    /// The relay that receives the memory of a migration.
+    var relay: ReceivingRelay?
 }
 
 /// Launches QEMU on this host.
@@ -69,7 +71,7 @@ struct QEMULauncher: VMLauncher, NodeComponent {
             settings.origins = try await origins(user)
             var commandLine = try QEMUCommandLine(definition, layout: launch.layout, on: settings)
             try await commandLine.lendKernel(of: host.machineUser, to: user, in: folder)
-            return try await MachineProcess.start(commandLine, folder: folder, user: user)
+            return try await MachineProcess.start(commandLine, folder: folder, user: user, relay: launch.relay)
         } catch {
             await removeAdapters(of: machine)
             throw error

@@ -51,10 +51,10 @@ extension MachinePart {
     nonisolated var roster: MachineRoster { tools.roster }
     /// With what a machine's memory is sent and received here.
     package nonisolated func streams(of machine: LocalMachine) -> MemoryStreams {
-        MemoryStreams(
-            identityFolder: configuration.directories.identity + "/qemu", user: machine.process.user,
-            connections: configuration.migrationConnections)
+        MemoryStreams(identityFolder: streamIdentityFolder, user: machine.process.user, connections: configuration.migrationConnections)
     }
+    /// The directory with the node's certificate for memory streams.
+    nonisolated var streamIdentityFolder: String { configuration.directories.identity + "/qemu" }
     package nonisolated var allocator: VolumeAllocator { VolumeAllocator(environment: environment, storage: storage) }
     nonisolated var catalog: BackupCatalog { BackupCatalog(environment: environment) }
 }
