@@ -16,7 +16,7 @@ struct ClusterQuorum: AsyncParsableCommand {
 
     struct Show: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the votes, the witness and the failures that the cluster can tolerate.",
+            commandName: "show", abstract: "Show the votes, the witness and the failures that the cluster can tolerate.",
             discussion: """
                 A cluster partition has quorum only if it has more than half of the votes. This prevents split-brain. The witness breaks \
                 ties.

@@ -17,7 +17,7 @@ struct AddVolume: AsyncParsableCommand {
 
     struct Local: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Add a volume in an empty directory, in a file or on an empty block device.",
+            commandName: "local", abstract: "Add a volume in an empty directory, in a file or on an empty block device.",
             discussion: """
                 A local volume needs a cluster of one node. If the path already contains a volume, the command attaches it. \
                 Use it also after you have moved the directory, file or device of a volume. Thick disks are faster in a directory than \
@@ -42,7 +42,7 @@ struct AddVolume: AsyncParsableCommand {
 
     struct Ceph: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Add a volume on a Ceph RBD image.",
+            commandName: "ceph", abstract: "Add a volume on a Ceph RBD image.",
             discussion: """
                 Every node must be up, have the package librbd1, and reach Ceph. If the image already contains a volume, the command \
                 attaches it, also after a rename. By default, it reads /etc/ceph/ceph.conf and /etc/ceph/ceph.client.USER.keyring, for the user apus.

@@ -37,7 +37,7 @@ struct DiskCommand: AsyncParsableCommand {
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the shared disks with their contents and free space.",
+            commandName: "list", abstract: "List the shared disks with their contents and free space.",
             discussion: """
                 EXAMPLES
                   apus disk list

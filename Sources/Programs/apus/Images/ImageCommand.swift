@@ -17,7 +17,7 @@ struct ImageCommand: AsyncParsableCommand {
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the images in the library.",
+            commandName: "list", abstract: "List the images in the library.",
             discussion: """
                 EXAMPLE
                   apus image list
@@ -42,7 +42,7 @@ struct ImageCommand: AsyncParsableCommand {
 
     struct Add: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Add a disk image to the library, which is stored on the volumes.",
+            commandName: "add", abstract: "Add a disk image to the library, which is stored on the volumes.",
             discussion: """
                 Supported formats are raw (including ISO), qcow2, VMDK, VHD, VHDX, VDI and QED. The file can be compressed. The command \
                 prints the checksum of the disk contents. For an ISO file, this is the checksum that its vendor publishes.
@@ -136,7 +136,7 @@ struct ImageCommand: AsyncParsableCommand {
 
     struct Remove: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Remove an image that is not in the CD-ROM drive of any VM.",
+            commandName: "remove", abstract: "Remove an image that is not in the CD-ROM drive of any VM.",
             discussion: """
                 Disks that were created from the image are independent copies and are not affected.
 

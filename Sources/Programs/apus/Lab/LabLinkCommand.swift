@@ -17,7 +17,7 @@ struct LabLinkCommand: AsyncParsableCommand {
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the state of the site link.", discussion: "Example: apus lab link status")
+            commandName: "status", abstract: "Show the state of the site link.", discussion: "Example: apus lab link status")
 
         @OptionGroup var lab: LabOptions
         @Flag(help: "Print JSON.") var json = false
@@ -30,7 +30,7 @@ struct LabLinkCommand: AsyncParsableCommand {
 
     struct Cut: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Drop all traffic between the sites.", discussion: "Example: apus lab link cut")
+            commandName: "cut", abstract: "Drop all traffic between the sites.", discussion: "Example: apus lab link cut")
 
         @OptionGroup var lab: LabOptions
 
@@ -39,7 +39,8 @@ struct LabLinkCommand: AsyncParsableCommand {
 
     struct Restore: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Reconnect the sites after a cut. The limit and the delay remain.", discussion: "Example: apus lab link restore")
+            commandName: "restore", abstract: "Reconnect the sites after a cut. The limit and the delay remain.",
+            discussion: "Example: apus lab link restore")
 
         @OptionGroup var lab: LabOptions
 
@@ -48,7 +49,8 @@ struct LabLinkCommand: AsyncParsableCommand {
 
     struct Limit: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Limit the bandwidth of the site link in each direction.", discussion: "Example: apus lab link limit 100Mbit")
+            commandName: "limit", abstract: "Limit the bandwidth of the site link in each direction.",
+            discussion: "Example: apus lab link limit 100Mbit")
 
         @OptionGroup var lab: LabOptions
         @Argument(help: "A rate such as 1Gbit or 100Mbit, or none.") var rate: String
@@ -61,7 +63,7 @@ struct LabLinkCommand: AsyncParsableCommand {
 
     struct Delay: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Delay the site link in each direction.", discussion: "Example: apus lab link delay 20ms")
+            commandName: "delay", abstract: "Delay the site link in each direction.", discussion: "Example: apus lab link delay 20ms")
 
         @OptionGroup var lab: LabOptions
         @Argument(help: "A time from 1ms to 5000ms, or none. The round trip takes twice as long.") var time: String

@@ -41,7 +41,7 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the snapshots of a VM, oldest first.",
+            commandName: "list", abstract: "List the snapshots of a VM, oldest first.",
             discussion: """
                 EXAMPLE
                   apus vm snapshot list web
@@ -65,7 +65,7 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     struct Create: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Take a snapshot of a running or stopped VM.",
+            commandName: "create", abstract: "Take a snapshot of a running or stopped VM.",
             discussion: """
                 EXAMPLES
                   apus vm snapshot create web before-upgrade
@@ -92,7 +92,7 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     struct Revert: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Revert a running or stopped VM to a snapshot.",
+            commandName: "revert", abstract: "Revert a running or stopped VM to a snapshot.",
             discussion: """
                 A running VM is powered off and started again. If the snapshot includes memory, the guest continues from that memory.
 
@@ -130,7 +130,7 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     struct Delete: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Delete a snapshot. The current contents of the VM's disks do not change.",
+            commandName: "delete", abstract: "Delete a snapshot. The current contents of the VM's disks do not change.",
             discussion: """
                 EXAMPLE
                   apus vm snapshot delete web before-upgrade

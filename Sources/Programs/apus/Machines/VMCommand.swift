@@ -30,7 +30,7 @@ struct VMCommand: AsyncParsableCommand {
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the VMs of the cluster.",
+            commandName: "list", abstract: "List the VMs of the cluster.",
             discussion: """
                 EXAMPLES
                   apus vm list
@@ -90,7 +90,7 @@ struct VMCommand: AsyncParsableCommand {
 
     struct Show: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the status and settings of a VM.",
+            commandName: "show", abstract: "Show the status and settings of a VM.",
             discussion: """
                 EXAMPLE
                   apus vm show web
@@ -212,7 +212,7 @@ struct VMCommand: AsyncParsableCommand {
 
     struct Start: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Start a VM, or continue a paused or saved VM.",
+            commandName: "start", abstract: "Start a VM, or continue a paused or saved VM.",
             discussion: """
                 A VM starts on the node that owns it. At its first start, a new VM moves to another node if that node is clearly better.
 
@@ -236,7 +236,7 @@ struct VMCommand: AsyncParsableCommand {
 
     struct Stop: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shut down or power off a VM.",
+            commandName: "stop", abstract: "Shut down or power off a VM.",
             discussion: """
                 Asks the guest to shut down and waits until the VM has stopped. If the guest does not respond, use --force to power off \
                 the VM.
@@ -257,7 +257,7 @@ struct VMCommand: AsyncParsableCommand {
 
     struct Delete: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Delete a stopped VM.",
+            commandName: "delete", abstract: "Delete a stopped VM.",
             discussion: """
                 The disks are kept until their space is needed. Until then, you can undelete the VM with `apus vm restore`. With --purge, \
                 the disks are deleted immediately.

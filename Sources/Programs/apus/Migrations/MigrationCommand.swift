@@ -15,7 +15,7 @@ struct MigrationCommand: AsyncParsableCommand {
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the running migrations and the last 100 finished ones, newest first.",
+            commandName: "list", abstract: "List the running migrations and the last 100 finished ones, newest first.",
             discussion: """
                 DOWNTIME (blackout) is how long the guest was paused. GAP is the longest interruption that its network peers saw.
 

@@ -23,7 +23,7 @@ struct NodeCommand: AsyncParsableCommand {
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the nodes with their state and resources.",
+            commandName: "list", abstract: "List the nodes with their state and resources.",
             discussion: """
                 Apus detects ACCELERATION by starting a small test guest on the node. kvm runs guests at native speed. tcg emulates the \
                 CPU and is many times slower. The coordinator is the node that allocates disk space.

@@ -18,7 +18,7 @@ struct RehearsalCommand: AsyncParsableCommand {
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the rehearsal schedules and their results.",
+            commandName: "list", abstract: "List the rehearsal schedules and their results.",
             discussion: """
                 EXAMPLE
                   apus replica rehearsal list
@@ -33,7 +33,7 @@ struct RehearsalCommand: AsyncParsableCommand {
 
     struct Show: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show the last result of a rehearsal for each VM.",
+            commandName: "show", abstract: "Show the last result of a rehearsal for each VM.",
             discussion: """
                 EXAMPLE
                   apus replica rehearsal show weekly
@@ -51,7 +51,7 @@ struct RehearsalCommand: AsyncParsableCommand {
 
     struct Add: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Schedule a rehearsal, or change its schedule.",
+            commandName: "add", abstract: "Schedule a rehearsal, or change its schedule.",
             discussion: """
                 When you change a schedule, options that you omit keep their value. All copies of a rehearsal run on one node. If they do \
                 not fit, add a rehearsal for each group of VMs.
@@ -99,7 +99,7 @@ struct RehearsalCommand: AsyncParsableCommand {
 
     struct Remove: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Remove a rehearsal schedule with its result.",
+            commandName: "remove", abstract: "Remove a rehearsal schedule with its result.",
             discussion: """
                 If the rehearsal is in progress, the cluster cancels it and removes its copies.
 

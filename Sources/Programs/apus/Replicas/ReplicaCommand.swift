@@ -24,7 +24,7 @@ struct ReplicaCommand: AsyncParsableCommand {
 
     struct List: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the replicated VMs with their roles and lag.",
+            commandName: "list", abstract: "List the replicated VMs with their roles and lag.",
             discussion: """
                 The lag is the age of the newest recovery point. A VM is late if its lag exceeds the interval by another interval, and \
                 by at least one minute.
@@ -44,7 +44,7 @@ struct ReplicaCommand: AsyncParsableCommand {
 
     struct Points: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the recovery points of a VM, or delete a pinned one.",
+            commandName: "points", abstract: "List the recovery points of a VM, or delete a pinned one.",
             discussion: """
                 Recovery points expire automatically, unless they are pinned. A failback pins the writes that were never replicated. \
                 You can list the points at both sites, but delete one only at the site that stores it. A pinned point stays \
@@ -76,7 +76,7 @@ struct ReplicaCommand: AsyncParsableCommand {
 
     struct Sync: RemoteCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Replicate a VM now, and wait for the new recovery point.",
+            commandName: "sync", abstract: "Replicate a VM now, and wait for the new recovery point.",
             discussion: """
                 Run this command at the site that owns the VM. If the first copy is in progress, the command also waits for it.
 
