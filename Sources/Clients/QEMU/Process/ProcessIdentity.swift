@@ -42,11 +42,15 @@ public struct ProcessIdentity: Hashable, Sendable {
 
     /// Lines of /proc/PID/status that are numbers (proc(5)), by their names. Empty when there is no such process, or it has ended.
     static func numbers(_ names: Set<String>, of processID: Int32) -> [String: [UInt32]] {
-        guard let text = MachineFolder.procText(processID, "status"), !text.contains("\nState:\tZ") else { return [:] }
-        return text.split(separator: "\n").reduce(into: [:]) { found, line in
-            let parts = line.split(separator: ":", maxSplits: 1)
-            guard parts.count == 2, names.contains(String(parts[0])) else { return }
-            found[String(parts[0])] = parts[1].split(whereSeparator: \.isWhitespace).compactMap { UInt32($0) }
+        guard let text = MachineFolder.procText(processID, "status") else { return [:] }
+        // Each start of a VM reads this file for every process of the host, and splitting a `String` costs many times as much as `strstr`.
+        return text.withCString { text in
+            guard strstr(text, "\nState:\tZ") == nil else { return [:] }
+            return names.reduce(into: [:]) { found, name in
+                guard let values = strstr(text, "\n\(name):").map({ $0 + name.utf8.count + 2 }) else { return }
+                let line = UnsafeRawBufferPointer(start: values, count: Int(strcspn(values, "\n")))
+                found[name] = line.split { $0 <= UInt8(ascii: " ") }.compactMap { UInt32(String(decoding: $0, as: UTF8.self)) }
+            }
         }
     }
 }
