@@ -59,7 +59,9 @@ struct QEMULauncher: VMLauncher, NodeComponent {
         for index in definition.interfaces.indices {
             try await networks.makeTap(index, of: definition, for: user, isPlugged: !launch.isIncoming)
         }
-        await filterSenders(of: machine, hasNewTaps: true)
+        async let filters: Void = filterSenders(of: machine, hasNewTaps: true)
+        // A restarted service can resume a QEMU that it finds, but not one that has yet to receive its guest.
+        if !launch.isIncoming { await filters }
         do {
             var settings = MachineHostSettings(
                 acceleration: launch.acceleration, folder: folder, attachments: attachments.disks,
@@ -71,8 +73,11 @@ struct QEMULauncher: VMLauncher, NodeComponent {
             settings.origins = try await origins(user)
             var commandLine = try QEMUCommandLine(definition, layout: launch.layout, on: settings)
             try await commandLine.lendKernel(of: host.machineUser, to: user, in: folder)
-            return try await MachineProcess.start(commandLine, folder: folder, user: user, relay: launch.relay)
+            let process = try await MachineProcess.start(commandLine, folder: folder, user: user, relay: launch.relay)
+            await filters
+            return process
         } catch {
+            await filters
             await removeAdapters(of: machine)
             throw error
         }
