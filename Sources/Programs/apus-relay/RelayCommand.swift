@@ -41,6 +41,10 @@ struct RelayCommand: ParsableCommand {
             way: way, peer: peer, migration: migration, identityFolder: identity, user: user, group: group, connections: connections)
         // OpenSSL writes to sockets whose other end may be gone.
         signal(SIGPIPE, SIG_IGN)
-        try relay.run(listener: STDIN_FILENO)
+        let report = try relay.run(listener: STDIN_FILENO)
+        // A complete stream ends while the guest is paused. The exit of this process would take CPU time from the ownership change.
+        if report.problem == nil { usleep(100_000) }
+        // The threads of further connections may still use OpenSSL, so its exit handlers must not run.
+        _exit(0)
     }
 }
