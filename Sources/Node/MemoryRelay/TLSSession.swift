@@ -26,7 +26,7 @@ final class TLSContext: @unchecked Sendable {
             SSL_CTX_load_verify_locations(context, identityFolder + "/ca-cert.pem", nil) == 1
         else { throw .identity(folder: identityFolder, Self.lastProblem()) }
         SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nil)
-        copenssl_write_records_one_by_one(context)
+        copenssl_allow_moving_buffer(context)
         // They would be the only bytes that a sender gets, and nobody resumes a session.
         SSL_CTX_set_num_tickets(context, 0)
         if isSender {
@@ -82,6 +82,8 @@ final class TLSSession: @unchecked Sendable {
     private let session: OpaquePointer
     private let peer: String
     let socket: Int32
+    /// How many bytes of the current ``write(_:)`` are encrypted, and wait in the write buffer.
+    private var bufferedByteCount = 0
 
     fileprivate init(_ session: OpaquePointer, with peer: String, _ socket: Int32) {
         (self.session, self.peer, self.socket) = (session, peer, socket)
@@ -105,8 +107,8 @@ final class TLSSession: @unchecked Sendable {
     /// Takes what has come, several records at a time: QEMU reads less often then.
     func read(into room: UnsafeMutableRawBufferPointer) -> Progress {
         var count = 0
+        ERR_clear_error()
         while count < room.count {
-            ERR_clear_error()
             let result = SSL_read(session, room.baseAddress.map { $0 + count }, Int32(room.count - count))
             if result > 0 {
                 count += Int(result)
@@ -118,10 +120,17 @@ final class TLSSession: @unchecked Sendable {
         return .moved(count)
     }
 
+    /// Encrypts the bytes and sends all their records with one system call. After ``Progress/blocked``, call it with the same bytes.
     func write(_ bytes: UnsafeRawBufferPointer) -> Progress {
         ERR_clear_error()
-        let result = SSL_write(session, bytes.baseAddress, Int32(bytes.count))
-        return result > 0 ? .moved(Int(result)) : progress(result)
+        if bufferedByteCount == 0 {
+            let result = SSL_write(session, bytes.baseAddress, Int32(bytes.count))
+            guard result > 0 else { return progress(result) }
+            bufferedByteCount = Int(result)
+        }
+        guard copenssl_flush(session) == 1 else { return errno == EAGAIN || errno == EINTR ? .blocked : .ended(problem) }
+        defer { bufferedByteCount = 0 }
+        return .moved(bufferedByteCount)
     }
 
     private func progress(_ result: Int32) -> Progress {
