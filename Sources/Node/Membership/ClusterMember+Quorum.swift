@@ -112,6 +112,7 @@ extension ClusterMember {
                 // until that device has polled.
                 do throws(CorosyncError) {
                     try await votequorum.poll(device: CorosyncConfiguration.deviceModel, castsVote: vote, for: ring)
+                    try await hastenDecision(of: ring, with: votequorum)
                 } catch {
                     guard !isRegistered, error.isOfUnregisteredDevice else { throw error }
                 }
@@ -122,6 +123,16 @@ extension ClusterMember {
                 logger.warning("failed to cast the witness vote", metadata: ["reason": "\(error)"])
                 return
             }
+        }
+    }
+
+    /// Keeps the token moving for up to 100 ms after a vote. Corosync continues to synchronize a ring only when the token arrives, and the
+    /// token has come to rest for 180 ms while Corosync waited for the vote.
+    private func hastenDecision(of ring: RingID, with votequorum: Votequorum) async throws(CorosyncError) {
+        for _ in 0..<20 {
+            guard !standing.isRingDecided, currentRing == ring else { return }
+            try await votequorum.wakeToken(device: CorosyncConfiguration.deviceModel)
+            guard await pause(for: .milliseconds(5)) else { return }
         }
     }
 

@@ -31,6 +31,14 @@ extension Votequorum {
         }
     }
 
+    /// Makes Corosync pass on a token that rests, by renaming the device to its own name.
+    ///
+    /// No other request that Corosync accepts while it synchronizes a ring sends a message without changing anything.
+    public nonisolated func wakeToken(device name: String, within limit: Duration = .seconds(1)) async throws(CorosyncError) {
+        try checkDevice(name)
+        try await perform("votequorum_qdevice_update", within: limit) { votequorum_qdevice_update($0, name, name) }
+    }
+
     /// Takes the device's vote back at once, without waiting for its timeout.
     public nonisolated func unregisterDevice(_ name: String, within limit: Duration = .seconds(5)) async throws(CorosyncError) {
         try checkDevice(name)
