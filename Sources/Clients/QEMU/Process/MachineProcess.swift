@@ -129,11 +129,14 @@ extension MachineProcess {
         MachineTPM.end(in: folder)
         try folder.create(for: user)
         do throws(MachineProcessError) {
-            try relay?.start(in: folder, for: user)
             try commandLine.tpm?.start(in: folder, for: user)
             for (name, secret) in commandLine.secrets { try folder.write(Array(secret.utf8), to: name, for: user) }
             for (name, bytes) in commandLine.files { try folder.write(bytes, to: name, for: user) }
             let identity = try spawn(program, commandLine.arguments, folder: folder, user: user)
+            do throws(MachineProcessError) { try relay?.start(in: folder, for: user) } catch {
+                DetachedProgram(identity: identity).endBlocking()
+                throw error
+            }
             let handle = try waitUntilReady(identity, program: program, folder: folder, deadline: deadline)
             try removeSecrets(of: commandLine, in: folder)
             return MachineProcess(folder: folder, handle: handle, user: user, arguments: commandLine.arguments)
