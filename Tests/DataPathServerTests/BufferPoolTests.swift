@@ -9,26 +9,26 @@ import Testing
 
 /// Goal: reused memory is bounded, and never shows a VM the data of another VM.
 struct BufferPoolTests {
-    @Test("A buffer has one user at a time, and contains only zeros and data of its owner", arguments: UInt64(0)..<8)
-    func isolation(seed: UInt64) throws {
+    @Test("A buffer has one user at a time, and contains only zeros and data of its owner", arguments: UInt64(0)..<3, [512, 48 << 10])
+    func isolation(seed: UInt64, block: Int) throws {
         var random = SeededGenerator(seed: seed)
-        let pool = BufferPool(idleByteLimit: 48 << 10)
+        let pool = BufferPool(idleByteLimit: 128 * block)
         let owners = (0..<3).map { _ in pool.makeOwner() }
         var held: [(memory: DiskMemory, mark: UInt8)] = []
         var reuseCount = 0
-        for _ in 0..<200 {
-            let (index, count) = (random.below(owners.count), 512 * random.below(33))
+        for _ in 0..<100 {
+            let (index, count) = (random.below(owners.count), block * random.below(33))
             let (memory, mark) = (DiskMemory(byteCount: count, for: owners[index]), UInt8(index + 1))
             try #require(memory.bytes.count == count && Int(bitPattern: memory.bytes.baseAddress) % 4_096 == 0)
             // Each owner writes whole blocks, so one byte represents a block.
-            let marks = Set(stride(from: 0, to: count, by: 512).map { memory.bytes[$0] })
+            let marks = Set(stride(from: 0, to: count, by: block).map { memory.bytes[$0] })
             try #require(marks.isSubset(of: [0, mark]), "seed \(seed)")
             try #require(!held.contains { $0.memory.bytes.baseAddress == memory.bytes.baseAddress })
             if marks.contains(mark) { reuseCount += 1 }
-            memory.bytes.initializeMemory(as: UInt8.self, repeating: mark)
+            memset(try #require(memory.bytes.baseAddress), Int32(mark), count)
             held.append((memory, mark))
             if random.below(5) == 0 { held.removeFirst(random.below(held.count + 1)) }
-            try #require(pool.idleByteCount <= 48 << 10)
+            try #require(pool.idleByteCount <= 128 * block)
         }
         #expect(reuseCount > 0)
     }

@@ -1,3 +1,5 @@
+import Glibc
+
 /// Reuses the buffers for guest data, which saves a page fault for each page of a large request (decision 0106).
 ///
 /// A buffer is zeroed when it is created and when its owner changes. A target that reports success without sending data therefore
@@ -19,6 +21,9 @@ final class BufferPool {
 
     static let trimInterval = Duration.seconds(5)
     private static let pageShift = 12
+    private static let hugePageByteCount = 2 << 20
+    /// From this size on, a request in normal pages can exceed the segment limit of a disk, and the kernel must split it.
+    private static let largeByteCount = 512 << 10
     private let idleByteLimit: Int
     /// The unused buffers, oldest first. The buffers at index `n` have 2^n pages.
     private var idle: [[Buffer]] = []
@@ -39,11 +44,10 @@ final class BufferPool {
     func take(byteCount: Int, for owner: Owner) -> Buffer {
         let index = Self.index(for: byteCount)
         while idle.count <= index { idle.append([]) }
-        let reused = idle[index].popLast()
-        idleByteCount -= reused?.bytes.count ?? 0
-        let bytes = reused?.bytes ?? .allocate(byteCount: 1 << (Self.pageShift + index), alignment: 1 << Self.pageShift)
-        if reused?.owner != owner.number { bytes.initializeMemory(as: UInt8.self, repeating: 0) }
-        return Buffer(bytes: bytes, owner: owner.number)
+        guard let reused = idle[index].popLast() else { return Buffer(bytes: allocate(1 << (Self.pageShift + index)), owner: owner.number) }
+        idleByteCount -= reused.bytes.count
+        if reused.owner != owner.number, let start = reused.bytes.baseAddress { memset(start, 0, reused.bytes.count) }
+        return Buffer(bytes: reused.bytes, owner: owner.number)
     }
 
     func recycle(_ buffer: Buffer) {
@@ -66,9 +70,31 @@ final class BufferPool {
         }
     }
 
+    /// Returns zeroed memory. Large buffers are parts of huge pages, whose other parts become unused buffers.
+    private func allocate(_ byteCount: Int) -> UnsafeMutableRawBufferPointer {
+        guard byteCount >= Self.largeByteCount else {
+            let start = UnsafeMutableRawPointer.allocate(byteCount: byteCount, alignment: 1 << Self.pageShift)
+            return .init(start: memset(start, 0, byteCount), count: byteCount)
+        }
+        let (alignment, length) = (Self.hugePageByteCount, max(byteCount, Self.hugePageByteCount))
+        guard let mapping = mmap(nil, length + alignment, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), mapping != MAP_FAILED
+        else { fatalError("cannot allocate \(length) bytes: error \(errno)") }
+        let padding = -Int(bitPattern: mapping) & (alignment - 1)
+        let start = mapping + padding
+        if padding > 0 { munmap(mapping, padding) }
+        munmap(start + length, alignment - padding)
+        // A kernel without transparent huge pages rejects the advice, and provides normal pages.
+        madvise(start, length, MADV_HUGEPAGE)
+        for offset in stride(from: byteCount, to: length, by: byteCount) {
+            recycle(Buffer(bytes: .init(start: start + offset, count: byteCount)))
+        }
+        return .init(start: start, count: byteCount)
+    }
+
     private func release(_ buffer: Buffer) {
-        idleByteCount -= buffer.bytes.count
-        buffer.bytes.deallocate()
+        let bytes = buffer.bytes
+        idleByteCount -= bytes.count
+        if bytes.count >= Self.largeByteCount { munmap(bytes.baseAddress, bytes.count) } else { bytes.deallocate() }
     }
 
     private static func index(for byteCount: Int) -> Int { Int.bitWidth - (max(byteCount - 1, 0) >> pageShift).leadingZeroBitCount }
