@@ -24,6 +24,31 @@ struct RealQEMUTests {
         }
     }
 
+    @Test("A staged command runs only when it is executed")
+    func stagedCommand() async throws {
+        try await RealQEMU.run(["-machine", "none", "-S"]) { qemu in
+            let client = qemu.client
+            // More withdrawals than QEMU queues.
+            for _ in 0..<10 {
+                await client.stage(.cont)
+                #expect(try await client.execute(.queryStatus).status == .preLaunch)
+            }
+            await client.stage(.cont)
+            await client.close()
+            let next = try await QMPClient.connect(to: qemu.socketPath, within: .seconds(20), logger: quiet)
+            #expect(try await next.execute(.queryStatus).status == .preLaunch)
+
+            await next.stage(.migrateSetParameters(QMPMigrationParameters(downtimeLimitMilliseconds: 111)))
+            try await next.execute(.migrateSetParameters(QMPMigrationParameters(downtimeLimitMilliseconds: 222)))
+            let parameters = try await next.execute(.queryMigrateParameters)
+            #expect(parameters.downtimeLimitMilliseconds == 222)
+
+            await next.stage(.cont)
+            try await next.execute(.cont)
+            #expect(try await next.execute(.queryStatus).status == .running)
+        }
+    }
+
     @Test("A second client waits, is told why, and gets in when the first leaves")
     func oneClientAtATime() async throws {
         try await RealQEMU.run(["-machine", "none"]) { qemu in

@@ -36,6 +36,7 @@ public actor QMPClient {
     private var inBand: Set<String> = []
     /// Not sent yet, because QEMU has as many as it may have.
     private var unsent: [(id: String, line: Data)] = []
+    private var staged: StagedCommand?
     private var subscribers: [Int: EventSubscriber] = [:]
     private var lastSubscriber = 0
     /// Holds the events since the connection was made, until the first subscription or command.
@@ -84,6 +85,33 @@ public actor QMPClient {
         try await execute(command, within: deadline, keepingEarlyEvents: false)
     }
 
+    /// Sends a command without its last byte, so that executing it later takes less time. Staging never runs a command.
+    ///
+    /// QEMU reads a monitor one byte at a time, which takes about 1 ms for 100 bytes. Any other command withdraws the staged one, and QEMU
+    /// discards it when the connection ends. On a busy monitor, this does nothing.
+    public func stage<C: QMPCommand>(_ command: C) {
+        guard ending == nil, staged == nil, unsent.isEmpty, inBand.count < Self.maximumInBand else { return }
+        let id = nextID()
+        // `execute` reports a command that cannot be encoded.
+        guard let line = try? QMPRequest.line(command, id: id, outOfBand: false) else { return }
+        let next = StagedCommand(line: line, id: id)
+        staged = next
+        write(next.prefix)
+    }
+
+    private nonisolated func nextID() -> String { "\(idPrefix)\(lastID.add(1, ordering: .relaxed).newValue)" }
+
+    /// Returns the ID and the bytes to send for a command. It withdraws a different command that is staged.
+    private func resolveStaged(_ line: Data, id: String) -> (id: String, line: Data) {
+        guard let staged = staged.take() else { return (id, line) }
+        // Nothing was sent since it was staged, so the completion does not wait in `unsent`.
+        if staged.matches(line, id: id) { return (staged.id, StagedCommand.completion) }
+        inBand.insert(staged.id)
+        abandoned.insert(staged.id)
+        write(StagedCommand.withdrawal)
+        return (id, line)
+    }
+
     /// Runs a command that is expected to block QEMU's main loop for a long time.
     ///
     /// Other commands wait for it without timing out. Urgent commands keep their deadlines: `stop`, `quit`, out-of-band commands, and
@@ -101,7 +129,7 @@ public actor QMPClient {
     nonisolated func execute<C: QMPCommand>(
         _ command: C, within deadline: Duration, keepingEarlyEvents: Bool, isBlocking: Bool = false
     ) async throws(QMPError) -> C.Reply {
-        let id = "\(idPrefix)\(lastID.add(1, ordering: .relaxed).newValue)"
+        let id = nextID()
         let outOfBand = C.isOutOfBand && greeting.offersOutOfBand
         let line = try QMPRequest.line(command, id: id, outOfBand: outOfBand)
         let isExtensible = !isBlocking && !outOfBand && deadline >= .seconds(5) && C.name != "stop" && C.name != "quit"
@@ -127,6 +155,7 @@ public actor QMPClient {
         guard unanswered < Self.maximumUnanswered else {
             return .failure(.tooManyUnanswered(unanswered, command: command))
         }
+        let (id, line) = resolveStaged(line, id: id)
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 let timer = scheduleTimeout(of: id, after: deadline, isExtensible: isExtensible)

@@ -58,7 +58,10 @@ struct QMPRequest<C: QMPCommand>: Encodable {
 extension QMPRequest {
     static func line(_ command: C, id: String, outOfBand: Bool) throws(QMPError) -> Data {
         do {
-            var line = try JSONEncoder().encode(QMPRequest(command: command, id: id, outOfBand: outOfBand))
+            // Equal commands must be equal bytes up to the ID, which sorts last. See `StagedCommand`.
+            let encoder = JSONEncoder()
+            encoder.outputFormatting = .sortedKeys
+            var line = try encoder.encode(QMPRequest(command: command, id: id, outOfBand: outOfBand))
             line.append(UInt8(ascii: "\n"))
             return line
         } catch {
