@@ -193,7 +193,7 @@ package actor IncomingMachine {
 
     private func prepare(_ ownership: any OwnershipLog, _ pausePoint: MigrationPausePoint) async -> PreparedTakeover? {
         do {
-            async let copy = local.arrival()
+            async let isWaiting = stageResume()
             // Setting VLANs takes a process. An adapter on a plain bridge is quick to plug in, and waits for the resume.
             async let plugged: Void = plugAdapters { $0.network != nil }
             await pausePoint.wait(at: "accepting")
@@ -202,12 +202,20 @@ package actor IncomingMachine {
             let prepared = record.map { PreparedTakeover(record: $0, writtenAt: .now - createdAt) }
             await compared
             try await plugged
-            return try await copy == .received ? prepared : nil
+            return try await isWaiting ? prepared : nil
         } catch {
             // The resume request repeats each step, and reports its errors.
             logger.info("the takeover was not prepared", metadata: ["vm": "\(local.machine.name)", "reason": "\(error)"])
             return nil
         }
+    }
+
+    /// Checks that the guest of a completed migration waits to be resumed, and stages the command for that.
+    private func stageResume() async throws -> Bool {
+        let status = try await local.monitor.execute(.queryStatus).status
+        guard status == .paused || status == .preLaunch || status == .ioError else { return false }
+        await local.monitor.stage(.cont)
+        return true
     }
 
     /// Queues the frames of a resume request, so that the guest gets them first even if reconciliation resumes it.

@@ -54,6 +54,9 @@ package struct IncomingTPM: Sendable {
         return try await TPMStateFile(readVolume(blocks.count))?.hasSameState(as: arrived) == true ? nil : blocks
     }
 
+    /// Shortens a ``switchToVolume()`` that is the next command. It changes nothing.
+    package func stageSwitch() async throws { await monitor.stage(.blockdevReopen(try LocalMachine.members(MachineTPM.stateOnVolume))) }
+
     /// Makes the TPM use the volume, which must have its state. Only the owner of the VM may call this.
     package func switchToVolume() async throws {
         try await monitor.execute(.blockdevReopen(LocalMachine.members(MachineTPM.stateOnVolume)))

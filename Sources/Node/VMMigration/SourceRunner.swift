@@ -28,6 +28,8 @@ package actor SourceRunner {
     private var account = MigrationAccount()
     /// The relay that waits for the destination. It is kept while the destination is busy, and exits when it is released.
     private var sender: SendingRelay?
+    /// Not a child of the task group, which would wait for storage that does not respond.
+    private var earlyFlush: Task<Void, Never>?
     private var lastStatistics = ContinuousClock.now
     private var bitmaps: BitmapTransfer { BitmapTransfer(local: local, migration: id, logger: tools.logger) }
 
@@ -100,7 +102,8 @@ package actor SourceRunner {
                 switchover.record(rules.phase)
                 // Before the effects, which may stop the guest.
                 await updateRecording()
-                publish()
+                // Each update costs CPU time on this node and in every client. The ticks report a phase of the pause that lasts.
+                if fact == .tick || !rules.phase.isPartOfPause { publish() }
                 if rules.phase == .preSwitchover { tools.noteSent() }
                 if effects.isEmpty { continue }
                 tools.logger.debug("migration", metadata: ["id": "\(id)", "fact": "\(fact)", "effects": "\(effects)"])
@@ -117,6 +120,7 @@ package actor SourceRunner {
             return nil
         }
         sender = nil
+        earlyFlush?.cancel()
         guard let ending else {
             await switchover.frames.close(hasMoved: false)
             account.end()
@@ -137,7 +141,22 @@ package actor SourceRunner {
         let isWanted = rules.isSwitchoverNear || switchover.cut != nil
         guard isWanted != switchover.isRecording else { return }
         switchover.isRecording = isWanted
+        earlyFlush?.cancel()
         if isWanted { await switchover.frames.startRecording() } else { await switchover.frames.stopRecording() }
+        if isWanted, machine.before == .running { earlyFlush = Task { await self.flushUntilStop() } }
+    }
+
+    /// Keeps the write caches of the volumes small, because the flushes in the pause also wait for the data of other VMs.
+    private func flushUntilStop() async {
+        while switchover.cut == nil {
+            let began = ContinuousClock.now
+            do { try await tools.flushVolumes() } catch {
+                if Task.isCancelled { return }
+                return tools.logger.info("failed to flush the volumes early", metadata: ["id": "\(id)", "reason": "\(error)"])
+            }
+            // Slow storage spends at most a third of its time on these flushes.
+            guard await pause(for: max(.milliseconds(25), (ContinuousClock.now - began) * 2)) else { return }
+        }
     }
 
     /// Reports once a second whether a step that moves no memory is still being worked on.
@@ -161,7 +180,10 @@ package actor SourceRunner {
     private func pump(_ events: AsyncStream<QMPEvent>) async {
         for await event in events {
             switch event.kind {
-            case .stop: switchover.cut = event.microsecondsSince1970
+            case .stop:
+                switchover.cut = event.microsecondsSince1970
+                // QEMU reads the command while it flushes the disks.
+                if order.kind == .live { await local.monitor.stage(.migrateContinue()) }
             case .migration(let status):
                 switch status {
                 case .preSwitchover: tell(.reachedPreSwitchover)
@@ -572,6 +594,8 @@ package struct SourceTools: Sendable {
     package var peerWithLongTimeout: any PeerOperations
     /// Grows the thin disks before the destination opens them.
     package var growDisks: @Sendable () async throws -> Void = {}
+    /// Flushes the write caches of the VM's volumes.
+    package var flushVolumes: @Sendable () async throws -> Void = {}
     /// The queue of the node, which knows the link speed; nil in a validation test.
     package var departures: Departures?
     /// The requests that the guest has not completed, which the destination takes over.
@@ -608,4 +632,8 @@ package struct SourceTools: Sendable {
         self.qemuVersion = qemuVersion
         self.logger = logger
     }
+}
+
+extension MigrationPhase {
+    fileprivate var isPartOfPause: Bool { [.preSwitchover, .deviceState, .committing, .resuming].contains(self) }
 }

@@ -171,6 +171,9 @@ extension StorageAccess {
         return try await volume(extent.disk, covering: [extent]).disk.read(byteOffset: extent.byteOffset + offset, count: count)
     }
 
+    /// Flushes the write caches of volumes.
+    package func flush(_ disks: [DiskID]) async throws { for disk in disks { try await volume(disk).disk.patient.synchronize() } }
+
     /// Opens an image of the library. The data stays readable if the image is removed or moved afterward.
     package func bytes(
         of image: LibraryImage, named imageName: ImageName, byteCount: UInt64? = nil, in registry: any MachineRegistry

@@ -8,6 +8,7 @@ import MigrationRules
 import NodeClient
 import NodeContext
 import NodeHost
+import NodeStorage
 import QEMU
 import VMMigration
 import VMProcess
@@ -57,6 +58,7 @@ extension MigrationHandle {
         sourceTools.peerWithLongTimeout = peers.client(of: order.destination, waiting: MigrationTimeouts.limit(for: preparing)) ?? peer
         sourceTools.departures = tools.departures
         sourceTools.guestRequests = guestRequests
+        sourceTools.flushVolumes = { [storage] in try await storage.flush(local.machine.neededDisks) }
         sourceTools.growDisks = { [weak self] in
             if let self { try await MigrationDiskGrowth.grow(self, for: order, to: peer) }
         }

@@ -34,6 +34,7 @@ package enum TPMTransfer {
         do {
             tpm = try await connect(vm, local)
             if let tpm { try await openVolume(vm, local, tpm) }
+            try await tpm?.stageSwitch()
             return tpm
         } catch {
             vm.log("failed to open the volume for the TPM", error)
