@@ -6,9 +6,9 @@ import Testing
 struct HeartbeatScheduleTests {
     private let interval = HeartbeatTiming.interval
 
-    @Test("No wall-clock time lengthens the interval of writes, and writes settle on the shared times", arguments: 0..<4)
+    @Test("No wall-clock time lengthens the interval of writes, and writes settle on the shared times", arguments: [UInt64](0..<4))
     func writes(seed: UInt64) {
-        var random = SeededRandom(seed: seed)
+        var random = SeededGenerator(seed: seed)
         for _ in 0..<500 {
             let start = Int64.random(in: -1_000_000...2_000_000_000_000, using: &random)
             let slow = Duration.milliseconds(Int.random(in: 0...600, using: &random))
