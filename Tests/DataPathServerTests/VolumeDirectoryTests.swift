@@ -137,6 +137,30 @@ final class VolumeDirectoryTests: Sendable {
         #expect([bytes[0], bytes[4_096], bytes[8_192], bytes[8_193]] == [7, 0, 9, 7])
     }
 
+    @Test("A write between the copy of a range and the commit of its move reaches the new file")
+    func writeDuringMove() async throws {
+        let id = try await create().id
+        let (directory, volume) = (try VolumeDirectory(path, id: id), try HostDevices().open(path, id: id).file)
+        let backend = try LocalBackend(path: path, id: id)
+        let (buffer, written) = (AlignedBuffer([UInt8](repeating: 5, count: 4_096)), DispatchSemaphore(value: 0))
+        let (results, completion) = AsyncStream.makeStream(of: BlockResult.self)
+        let lock = try directory.lock()
+        var editor = try DiskFileEditor(directory, volume: volume) { step in
+            guard step == .filled else { return }
+            backend.submit(.write(offset: 2 << 20, from: UnsafeRawBufferPointer(buffer.bytes), isDurable: false)) { result in
+                withExtendedLifetime(buffer) { _ = completion.yield(result) }
+                written.signal()
+            }
+            // A backend that ignored the move would complete the write at its old location now.
+            #expect(written.wait(timeout: .now() + .milliseconds(100)) == .timedOut)
+        }
+        let file = try editor.separate([Self.range(2..<3)], copyLimit: .max)
+        try editor.settle()
+        directory.unlock(lock)
+        #expect(await results.first { _ in true } == .success)
+        #expect(try directory.open(#require(file)).read(at: 0, count: 4_096) == buffer.contents)
+    }
+
     @Test("A disk gets a file only if that file has no other data")
     func exclusiveFiles() async throws {
         let (id, files, disk) = try await create()
@@ -190,7 +214,8 @@ final class VolumeDirectoryTests: Sendable {
 
         func write(version: Int = 1, disk: DiskID = id, ranges: String) throws {
             let files = #"[{"id":"00000000-0000-4000-8000-000000000001","ranges":\#(ranges)}]"#
-            try Data(#"{"version":\#(version),"disk":"\#(disk)","generation":3,"files":\#(files),"unsettled":[]}"#.utf8).write(to: map)
+            let json = #"{"version":\#(version),"disk":"\#(disk)","generation":3,"files":\#(files),"moving":[],"unsettled":[]}"#
+            try Data(json.utf8).write(to: map)
         }
         try write(ranges: "[[3145728,4194304],[1048576,2097152]]")
         #expect(try VolumeDirectory(path, id: id).loadMap().map.files.map(\.ranges) == [[Self.range(3..<4), Self.range(1..<2)]])

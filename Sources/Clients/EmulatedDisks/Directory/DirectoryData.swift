@@ -17,6 +17,7 @@ final class DirectoryData: LocalData {
     private struct Layout {
         var source: LocalFile
         var index: DiskFileIndex
+        var moving: [Range<UInt64>]
         /// A file that cannot be opened fails only the requests for its own disk.
         var files: [UUID: Result<OpenFile, EmulatedDiskError>]
         /// Makes the next request open the failed files again.
@@ -39,26 +40,19 @@ final class DirectoryData: LocalData {
     }
 
     func read(at offset: UInt64, into memory: UnsafeMutableRawBufferPointer) throws(EmulatedDiskError) {
-        while true {
-            let layout = try currentLayout()
-            try forEachPiece(at: offset, count: UInt64(memory.count), in: layout, isChange: false) {
-                file, position, part throws(EmulatedDiskError) in
-                try file.read(at: position, into: UnsafeMutableRawBufferPointer(rebasing: memory[part]))
-            }
-            // After a range has moved to a disk file, its old location reads as zeros.
-            if directory.isCurrent(layout.source) { return }
+        try access(at: offset, count: UInt64(memory.count), isChange: false) { file, position, part throws(EmulatedDiskError) in
+            try file.read(at: position, into: UnsafeMutableRawBufferPointer(rebasing: memory[part]))
         }
     }
 
     func write(at offset: UInt64, from memory: UnsafeRawBufferPointer, isDurable: Bool) throws(EmulatedDiskError) {
-        try forEachPiece(at: offset, count: UInt64(memory.count), in: currentLayout(), isChange: true) {
-            file, position, part throws(EmulatedDiskError) in
+        try access(at: offset, count: UInt64(memory.count), isChange: true) { file, position, part throws(EmulatedDiskError) in
             try file.write(at: position, from: UnsafeRawBufferPointer(rebasing: memory[part]), isDurable: isDurable)
         }
     }
 
     func zero(at offset: UInt64, count: UInt64, writesThrough: Bool) throws(EmulatedDiskError) {
-        try forEachPiece(at: offset, count: count, in: currentLayout(), isChange: true) { file, position, part throws(EmulatedDiskError) in
+        try access(at: offset, count: count, isChange: true) { file, position, part throws(EmulatedDiskError) in
             try file.zero(at: position, count: UInt64(part.count), writesThrough: writesThrough)
         }
     }
@@ -73,13 +67,33 @@ final class DirectoryData: LocalData {
         try volume.flush()
     }
 
-    /// - Parameter body: Receives a file, the position in it, and the part of the request.
+    /// Performs a request so that no move of its range can lose it.
+    ///
+    /// - Parameter body: Receives a file, the position in it, and the part of the request. It can be called again for the same part.
+    private func access(
+        at offset: UInt64, count: UInt64, isChange: Bool, _ body: (LocalFile, UInt64, Range<Int>) throws(EmulatedDiskError) -> Void
+    ) throws(EmulatedDiskError) {
+        let range = offset - LocalDiskStore.dataOffset..<offset - LocalDiskStore.dataOffset + count
+        while true {
+            let layout = try currentLayout()
+            if layout.moving.contains(where: range.overlaps) {
+                // The lock is free when the move has ended, or its process has.
+                let lock = try directory.lock()
+                defer { directory.unlock(lock) }
+                return try forEachPiece(of: range, in: currentLayout(), isChange: isChange, body)
+            }
+            try forEachPiece(of: range, in: layout, isChange: isChange, body)
+            // A move begins with a new map, so it has not read the range yet.
+            if directory.isCurrent(layout.source) { return }
+        }
+    }
+
     private func forEachPiece(
-        at offset: UInt64, count: UInt64, in layout: Layout, isChange: Bool,
+        of range: Range<UInt64>, in layout: Layout, isChange: Bool,
         _ body: (LocalFile, UInt64, Range<Int>) throws(EmulatedDiskError) -> Void
     ) throws(EmulatedDiskError) {
-        let start = offset - LocalDiskStore.dataOffset
-        for piece in layout.index.pieces(of: start..<start + count) {
+        let start = range.lowerBound
+        for piece in layout.index.pieces(of: range) {
             let result = piece.file.flatMap { layout.files[$0] }
             if case .failure = result { self.layout.withLock { $0?.needsReload = true } }
             let open = try result?.get()
@@ -109,7 +123,7 @@ final class DirectoryData: LocalData {
                 files[entry.id] = Result { () throws(EmulatedDiskError) in try open(entry) }
             }
         }
-        return Layout(source: source, index: DiskFileIndex(map), files: files)
+        return Layout(source: source, index: DiskFileIndex(map), moving: map.moving, files: files)
     }
 
     private func open(_ entry: DiskFileMap.File) throws(EmulatedDiskError) -> OpenFile {

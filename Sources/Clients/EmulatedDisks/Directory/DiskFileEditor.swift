@@ -20,9 +20,9 @@ struct DiskFileEditor {
         if hasPendingSteps { try directory.flushMap() }
     }
 
-    private var hasPendingSteps: Bool { !map.unsettled.isEmpty || map.files.contains(where: \.ranges.isEmpty) }
+    private var hasPendingSteps: Bool { !map.moving.isEmpty || !map.unsettled.isEmpty || map.files.contains(where: \.ranges.isEmpty) }
 
-    /// Gives a disk a file with exactly its ranges. No process may write to the ranges that are still in the volume file.
+    /// Gives a disk a file with exactly its ranges. Only ``DirectoryData`` may access the ranges that are still in the volume file.
     ///
     /// - Parameter copyLimit: The most data to copy from the volume file. With nil, the ranges are new, and their content is dropped.
     /// - Returns: nil if the disk has too much data outside its file, or shares a file.
@@ -35,35 +35,45 @@ struct DiskFileEditor {
         // An interrupted change can leave more data, which QEMU would show to the guest.
         if let opened, try opened.byteCount() > length { try opened.truncate(to: length) }
         guard !missing.isEmpty else { return existing?.id }
-        var runs: [(source: Range<UInt64>, destination: UInt64)] = []
-        if let copyLimit {
-            var position = length
-            var budget = copyLimit
-            for range in missing {
-                let start = LocalDiskStore.dataOffset + range.lowerBound
-                guard let data = try volume.dataRanges(in: start..<start + range.byteCount, limit: budget) else { return nil }
-                runs += data.map { ($0, position + ($0.lowerBound - start)) }
-                budget -= data.byteCount
-                position += range.byteCount
-            }
+        guard try dataRuns(in: missing, limit: copyLimit) != nil else { return nil }
+        // A new entry comes before its file, so that `settle` can delete the file after a crash.
+        try commit { [entry] map in
+            if opened == nil { map.files.append(entry) }
+            map.moving = missing
         }
-        // The entry comes first, so that `settle` can delete the file after a crash.
-        if opened == nil { try commit { [entry] in $0.files.append(entry) } }
+        // Writes can have added data until the commit.
+        guard let runs = try dataRuns(in: missing, limit: copyLimit) else { return nil }
         let file = try opened ?? directory.create(entry.id)
         try reached(.listed)
         try file.truncate(to: length + missing.byteCount)
         // All other users of the file bypass the page cache too.
         if !runs.isEmpty { try file.requireDirectIO() }
-        for run in runs { try file.copy(run.source, from: volume, to: run.destination) }
+        for run in runs { try file.copy(run.source, from: volume, to: length + run.position) }
         try file.flush()
         try reached(.filled)
         entry.ranges = (entry.ranges + missing).coalesced
         try commit { [entry] map in
             map.files = map.files.map { $0.id == entry.id ? entry : $0 }
+            map.moving = []
             map.unsettled += missing
         }
         try reached(.committed)
         return entry.id
+    }
+
+    /// The data that the volume file has in the ranges, and its position in their sequence. Returns nil if it exceeds the limit.
+    private func dataRuns(in ranges: [Range<UInt64>], limit: UInt64?) throws -> [(source: Range<UInt64>, position: UInt64)]? {
+        guard var budget = limit else { return [] }
+        var runs: [(source: Range<UInt64>, position: UInt64)] = []
+        var position: UInt64 = 0
+        for range in ranges {
+            let start = LocalDiskStore.dataOffset + range.lowerBound
+            guard let data = try volume.dataRanges(in: start..<start + range.byteCount, limit: budget) else { return nil }
+            runs += data.map { ($0, position + ($0.lowerBound - start)) }
+            budget -= data.byteCount
+            position += range.byteCount
+        }
+        return runs
     }
 
     /// Returns the free ends of the files to the volume file, and drops their content. A file that is completely free is deleted.
@@ -114,7 +124,7 @@ struct DiskFileEditor {
         try reached(.allocated)
         try commit { map in
             map.files.removeAll(where: \.ranges.isEmpty)
-            map.unsettled = []
+            (map.moving, map.unsettled) = ([], [])
         }
     }
 

@@ -19,6 +19,8 @@ struct DiskFileMap: Hashable, Sendable, Codable {
     /// Increases with each change.
     var generation: UInt64 = 0
     var files: [File] = []
+    /// Ranges that are being copied to a file. A request for them must hold the lock of the directory.
+    var moving: [Range<UInt64>] = []
     /// Ranges that have changed their file, and whose reserved space has yet to follow.
     var unsettled: [Range<UInt64>] = []
 

@@ -68,7 +68,7 @@ public final class DiskFiles: Sendable {
         }
     }
 
-    /// Completes the file of a disk with the space that the disk has in the volume file. No process may write to that space.
+    /// Completes the file of a disk with the space that the disk has in the volume file. No device may map that space.
     ///
     /// - Throws: If the directory does not respond. The change may then still be running, so the disk must not be used.
     public func place(_ ranges: [Range<UInt64>]) async throws -> Placement {
@@ -129,11 +129,11 @@ public final class DiskFiles: Sendable {
         defer { caller.hasLeft.store(true, ordering: .sequentiallyConsistent) }
         return try await runBlocking(on: directory.path, within: Self.timeout) { [self] in
             func requireCaller() throws { if caller.hasLeft.load(ordering: .sequentiallyConsistent) { throw CancellationError() } }
-            return try directory.locked {
-                try requireCaller()
-                var editor = try DiskFileEditor(directory, volume: volume) { _ in try requireCaller() }
-                return try body(&editor)
-            }
+            let lock = try directory.lock()
+            defer { directory.unlock(lock) }
+            try requireCaller()
+            var editor = try DiskFileEditor(directory, volume: volume) { _ in try requireCaller() }
+            return try body(&editor)
         }
     }
 }

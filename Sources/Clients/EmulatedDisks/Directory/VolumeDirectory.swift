@@ -46,16 +46,24 @@ final class VolumeDirectory: Sendable {
         try remove(Self.volumeName)
     }
 
-    /// Runs `body` while no other thread or process changes the directory.
-    func locked<Value>(_ body: () throws -> Value) throws -> Value {
+    /// Waits until no other thread or process changes the directory. Pass the result to ``unlock(_:)``.
+    func lock() throws(EmulatedDiskError) -> Int32 {
         // The lock belongs to an open file description, so each holder needs its own.
         let lock = openat(descriptor, ".", O_RDONLY | O_CLOEXEC)
         guard lock >= 0 else { throw EmulatedDiskError(cannot: "open \(path)") }
-        defer { close(lock) }
-        while flock(lock, LOCK_EX) != 0 { guard errno == EINTR else { throw EmulatedDiskError(cannot: "lock \(path)") } }
+        while flock(lock, LOCK_EX) != 0 {
+            guard errno != EINTR else { continue }
+            let error = EmulatedDiskError(cannot: "lock \(path)")
+            close(lock)
+            throw error
+        }
+        return lock
+    }
+
+    func unlock(_ lock: Int32) {
         // A child process that is starting has a copy of the descriptor.
-        defer { flock(lock, LOCK_UN) }
-        return try body()
+        flock(lock, LOCK_UN)
+        close(lock)
     }
 
     // MARK: The map
