@@ -4,16 +4,20 @@ import DiskImages
 import Dispatch
 import Foundation
 import Logging
+import Synchronization
 
 /// The audit log of this node: one JSON record per line, in a current and a previous file.
 ///
 /// It is not replicated, so it also records requests without quorum. Writes happen in the background, so a slow disk delays no request.
-struct AuditLog: Sendable {
+final class AuditLog: Sendable {
     private let path: String
     private let node: NodeName
     private let fileBytes: UInt64
     private let logger: Logger
     private let queue = DispatchQueue(label: "apus.audit-log")
+    private let pending = Mutex<[AuditRecord]>([])
+    /// How long a record waits for others. A write for each request would take a tenth of the CPU time of a small request.
+    private static let batchDelay = DispatchTimeInterval.milliseconds(20)
     private static let newline = UInt8(ascii: "\n")
 
     /// - Parameter fileBytes: The size at which the current file replaces the previous one.
@@ -22,31 +26,46 @@ struct AuditLog: Sendable {
     }
 
     func append(_ record: AuditRecord) {
-        queue.async {
-            do { try write(record) } catch {
-                logger.error("failed to write to the audit log", metadata: ["record": "\(record)", "reason": "\(error)"])
-            }
+        let isFirst = pending.withLock { records in
+            records.append(record)
+            return records.count == 1
         }
+        if isFirst { queue.asyncAfter(deadline: .now() + Self.batchDelay) { self.writePending() } }
     }
 
     /// Waits for the pending writes.
     func flush() async {
-        do { try await FileCalls(about: path).run(within: .seconds(2)) { queue.sync {} } } catch {
+        do { try await FileCalls(about: path).run(within: .seconds(2)) { [self] in queue.sync { writePending() } } } catch {
             logger.warning("failed to flush the audit log", metadata: ["reason": "\(error)"])
         }
     }
 
     func search(_ query: AuditQuery) async -> AuditReport {
-        do { return try await FileCalls(about: path).run(within: .seconds(20)) { try read(query) } } catch {
+        do { return try await FileCalls(about: path).run(within: .seconds(20)) { try self.read(query) } } catch {
             return AuditReport(records: [], warnings: ["Cannot read the audit log of \(node): \(error)"])
         }
     }
 
-    private func write(_ record: AuditRecord) throws {
-        var record = record
-        record.node = node
-        var line = try APICoding.encoder.encode(record)
-        line.append(Self.newline)
+    private func writePending() {
+        let records = pending.withLock { exchange(&$0, with: []) }
+        // A file can exceed its limit by one write, so each write is small.
+        for start in stride(from: 0, to: records.count, by: 64) {
+            let batch = records[start...].prefix(64)
+            do { try write(batch) } catch {
+                for record in batch {
+                    logger.error("failed to write to the audit log", metadata: ["record": "\(record)", "reason": "\(error)"])
+                }
+            }
+        }
+    }
+
+    private func write(_ records: ArraySlice<AuditRecord>) throws {
+        var lines = Data()
+        for var record in records {
+            record.node = node
+            lines.append(try APICoding.encoder.encode(record))
+            lines.append(Self.newline)
+        }
         let descriptor = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EIO) }
         let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
@@ -54,15 +73,18 @@ struct AuditLog: Sendable {
         if size > 0 {
             // A power failure or a full disk can leave an incomplete line.
             try file.seek(toOffset: size - 1)
-            if try file.read(upToCount: 1)?.first != Self.newline { line.insert(Self.newline, at: 0) }
+            if try file.read(upToCount: 1)?.first != Self.newline { lines.insert(Self.newline, at: 0) }
         }
-        try file.write(contentsOf: line)
+        try file.write(contentsOf: lines)
         if size >= fileBytes, rename(path, path + ".1") != 0 { throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EIO) }
     }
 
     private func read(_ query: AuditQuery) throws -> AuditReport {
         let files: [Data] = try queue.sync {
-            try [path, path + ".1"].filter { FileManager.default.fileExists(atPath: $0) }.map { try Data(contentsOf: URL(filePath: $0)) }
+            writePending()
+            return try [path, path + ".1"].filter { FileManager.default.fileExists(atPath: $0) }.map {
+                try Data(contentsOf: URL(filePath: $0))
+            }
         }
         let words = (query.text ?? "").lowercased().split(separator: " ")
         var report = AuditReport(records: [], warnings: [])
