@@ -433,8 +433,8 @@ let package = Package(
 
         // With the real thing at the other end.
         // Makes the client's calls from within a test node's network namespace.
-        program("Tests/CorosyncProbe", ["Corosync"]),
-        tests("CorosyncTests", ["ClusterModel", "Corosync", "CorosyncProbe", "TestSupport", subprocess]),
+        program("Tests/CorosyncProbe", ["Corosync", "Executors"]),
+        tests("CorosyncTests", ["ClusterModel", "Corosync", "CorosyncProbe", "Executors", "TestSupport", subprocess]),
         program("Tests/CephProbe", ["Ceph", "ClusterModel", "EmulatedDisks", "ReservationRules", "SCSI"]),
         tests("CephTests", ["CCeph", "Ceph", "ClusterModel", "ReservationRules"]),
         tests("KernelDisksTests", ["ClusterModel", "KernelDisks", "SCSI", "SharedDisks"]),

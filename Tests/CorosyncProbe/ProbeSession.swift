@@ -1,4 +1,5 @@
 import Corosync
+import Executors
 import Foundation
 
 struct UsageError: Error, CustomStringConvertible { var description: String }
@@ -22,8 +23,7 @@ actor ProbeSession {
             try await joined().send([UInt8](repeating: 7, count: try number(words, 0)), within: .milliseconds(try number(words, 1) as Int))
         case "storm": return try await storm(words)
         case "burst": return try await burst(words)
-        case "post": return try post(words)
-        case "stalled": return ["text": .string(try joined().stalledSince == nil ? "no" : "yes")]
+        case "post": return try await post(words)
         case "quiet": printsMessages = false
         case "leave": await group?.leave()
         case "quorum": try await connectVotequorum(words)
@@ -73,7 +73,8 @@ actor ProbeSession {
     private func join(_ words: [String]) async throws -> [String: Report.Value] {
         let limit = Duration.milliseconds(words.count > 1 ? try number(words, 1) as Int : 10_000)
         let limits = words.count > 2 ? EventLimits(count: try number(words, 2)) : EventLimits()
-        let group = try await ProcessGroup.join(words.first ?? "apus-test", limits: limits, within: limit)
+        let group = try await ProcessGroup.join(
+            words.first ?? "apus-test", limits: limits, on: ThreadExecutor(label: "probe"), within: limit)
         self.group = group
         // With limits the reader is a slow one.
         let pause: Duration? = words.count > 2 ? .milliseconds(200) : nil
@@ -83,7 +84,8 @@ actor ProbeSession {
                 var reader = GroupReader(printsMessages: printsMessages, pause: pause)
                 await reader.run(group.events)
             })
-        return ["member": .string("\(try await group.localMember())")]
+        let member = GroupMember(node: try await control.localNode(), processID: UInt32(bitPattern: getpid()))
+        return ["member": .string("\(member)")]
     }
 
     /// Sends messages numbered from 0 as fast as they are taken.
@@ -97,11 +99,12 @@ actor ProbeSession {
     }
 
     /// Hands over messages numbered from 0 without waiting.
-    private func post(_ words: [String]) throws -> [String: Report.Value] {
+    private func post(_ words: [String]) async throws -> [String: Report.Value] {
         let count: Int = try number(words, 0)
         let padding = [UInt8](repeating: UInt8(ascii: "."), count: try number(words, 1))
         let group = try joined()
-        for index in 0..<count { group.post(Array("\(index) ".utf8) + padding) }
+        let limit = Duration.milliseconds(words.count > 2 ? try number(words, 2) as Int : 10_000)
+        for index in 0..<count { await group.post(Array("\(index) ".utf8) + padding, within: limit) }
         return ["sent": .number(count)]
     }
 

@@ -18,7 +18,7 @@ extension ClusterMember {
                 continue
             }
             do throws(CorosyncError) {
-                let group = try await ProcessGroup.join(Self.groupName, within: .seconds(3))
+                let group = try await ProcessGroup.join(Self.groupName, on: executor, within: .seconds(3))
                 complaint = nil
                 corosync(problem: nil)
                 await takePart(in: group)
@@ -35,31 +35,15 @@ extension ClusterMember {
     private func takePart(in group: ProcessGroup) async {
         self.group = group
         updateMessageHold()
-        // A message goes from Corosync's thread to this actor's, not over a task.
+        // The group runs on this actor's thread, so a message needs neither a task nor a thread switch.
         let (ended, end) = AsyncStream<Void>.makeStream()
         group.events.forward(on: executor) { [weak self] event in
             guard self?.assumeIsolated({ $0.received(event, in: group) }) != true else { return }
             end.finish()
         }
-        await withTaskGroup(of: Void.self) { tasks in
-            tasks.addTask { for await _ in ended {} }
-            tasks.addTask(executorPreference: executor.tasks) { await self.awaitStall(of: group) }
-            // Whichever ends first ends the other: without both there is no membership.
-            await tasks.next()
-            tasks.cancelAll()
-            self.group = nil
-            await group.leave()
-        }
-    }
-
-    /// Returns when Corosync takes no message any more.
-    private func awaitStall(of group: ProcessGroup) async {
-        for await _ in turns(of: .stall) {
-            if standing.isRingDecided, let since = group.stalledSince, ContinuousClock.now - since > .seconds(10) {
-                logger.warning("Corosync does not accept messages; rejoining the process group")
-                return
-            }
-        }
+        for await _ in ended {}
+        self.group = nil
+        await group.leave()
     }
 
     /// - Returns: Whether the membership goes on.
@@ -105,7 +89,10 @@ extension ClusterMember {
     }
 
     /// What is meant for a group that is gone goes with it: the log asks again.
-    func send(_ message: GroupMessage) { group?.post(message.encoded()) }
+    func send(_ message: GroupMessage) {
+        let bytes = message.encoded()
+        group?.assumeIsolated { $0.post(bytes) }
+    }
 
     private func groupChanged(_ members: [ClusterRules.GroupMember]) {
         standing.members = members.map(\.node).sorted()

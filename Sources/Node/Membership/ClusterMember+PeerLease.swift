@@ -23,6 +23,6 @@ extension ClusterMember {
     /// Holds back this node's messages until the ring is decided and no node outside it has a lease from this node.
     func updateMessageHold() {
         holdsMessages = !standing.isRingDecided || peerLease.blocks(ring: standing.ring, in: configuration, at: MonotonicClock.now)
-        group?.hold(holdsMessages)
+        group?.assumeIsolated { [holdsMessages] in $0.hold(holdsMessages) }
     }
 }

@@ -67,7 +67,7 @@ public actor ClusterMember {
     var witnessWork = Inbox<WitnessWork>()
     var wakeVoter = Inbox<Void>(keepsLast: true)
     /// Of the loops that follow what is known here.
-    enum Follower { case duties, corosync, witness, links, stall }
+    enum Follower { case duties, corosync, witness, links }
     private var turns: [Follower: Inbox<Void>] = [:]
     /// Something is known that was not when the followers had their last turn.
     private var hasNews = false
@@ -319,7 +319,7 @@ public actor ClusterMember {
     /// What is on its way to a majority is read while the disks work.
     private func readAhead(_ changes: [DurableChange]) {
         guard isApplying else { return }
-        let applied = configuration.appliedIndex
+        let applied = view.withLock { $0.state.appliedIndex }
         for case .append(let entries) in changes {
             for entry in entries where entry.index > applied {
                 // What cannot be read is no matter before it is committed.

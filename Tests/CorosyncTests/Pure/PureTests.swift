@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import Testing
 
@@ -87,7 +88,7 @@ struct PureTests {
     @Test("Names and messages that Corosync could not carry are refused before")
     func limits() async {
         for name in ["", String(repeating: "x", count: 128), "a\0b"] {
-            await #expect(throws: CorosyncError.invalidName(name)) { try await ProcessGroup.join(name) }
+            await #expect(throws: CorosyncError.invalidName(name)) { try await ProcessGroup.join(name, on: ThreadExecutor(label: "test")) }
         }
     }
 }

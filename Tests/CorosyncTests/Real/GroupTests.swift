@@ -81,7 +81,6 @@ extension RealCorosync {
                 try await second.line("the last of them", after: mark) { $0.text?.hasPrefix("299 ") == true }
                 let posted = second.lines(after: mark).filter { $0.event == "message" }.compactMap { $0.text?.split(separator: " ").first }
                 #expect(posted == (0..<300).map { Substring("\($0)") })
-                #expect(try await first.ask("stalled").text == "no")
                 let hasty = try cluster.probe(1)
                 try await hasty.ask("join g")
                 try await hasty.ask("post 1 1000001")
@@ -121,6 +120,8 @@ extension RealCorosync {
 
                 try await probe.ask("join g")
                 try await probe.ask("quorum")
+                let poster = try cluster.probe(1)
+                try await poster.ask("join other")
                 try cluster.node(1).signal(SIGSTOP)
                 // Messages go to a buffer until that is full; questions want an answer.
                 for _ in 0..<4 { _ = try await probe.reply("send-size-within 500000 300") }
@@ -133,9 +134,10 @@ extension RealCorosync {
                 #expect(sendError?.contains("Corosync was busy for \(limit)") == true)
                 let infoError = try await probe.reply("info 1 300").error
                 #expect(infoError?.contains("after \(limit): Corosync is unresponsive") == true)
-                // Who does not wait can look.
-                try await probe.ask("post 1 500000")
-                #expect(try await probe.ask("stalled").text == "yes")
+                // Small messages fill libqb's socket before its buffer. That must end the membership, and must not block the thread.
+                try await poster.ask("post 2000 0 300")
+                let lost = try await poster.line("the end of its membership") { $0.event == "lost" }
+                #expect(lost.error?.contains("Corosync was busy for \(limit)") == true)
                 try cluster.node(1).signal(SIGCONT)
             }
         }

@@ -1,15 +1,14 @@
 import CCorosync
 import Executors
 import Glibc
-import Synchronization
 
 /// Membership in a closed process group (CPG): messages reach all members in one order, each sender's own included.
 ///
 /// Messages are delivered with or without quorum, so whoever acts on them asks ``Votequorum`` first. The membership lasts until
 /// ``leave()``, until the last reference is gone, or until the event ``ProcessGroupEvent/lost(_:)``; it is never renewed by itself,
-/// because what was missed meanwhile is for the owner to find out. The owner then joins again with ``join(_:limits:within:)``.
+/// because what was missed meanwhile is for the owner to find out. The owner then joins again with ``join(_:limits:on:within:)``.
 ///
-/// All calls run on a thread of their own; one that Corosync does not answer blocks that thread but never a caller beyond its deadline.
+/// Sending and receiving never block, so they can share the thread of the owner. ``GroupConnection`` makes the calls that wait for Corosync.
 public actor ProcessGroup {
     public nonisolated let name: String
     /// For one reader.
@@ -20,19 +19,18 @@ public actor ProcessGroup {
 
     private enum State {
         case opening
-        case open(cpg_handle_t, DescriptorWatch)
+        case open(GroupConnection.Handle, DescriptorWatch)
         case closed
     }
-    // A handle of libqb belongs to one thread at a time: two threads on one handle get each other's replies.
+    // A handle of libqb belongs to one thread at a time. This thread has it while the state is `open`, and `connection` before and after.
     private nonisolated let executor: ThreadExecutor
+    private nonisolated let connection = GroupConnection()
     private nonisolated let outlet: EventOutlet<ProcessGroupEvent>
     private var state = State.opening
     private var line: [WaitingMessage] = []
     /// Exists while the first message in line waits to be tried again.
     private var retry: Task<Void, Never>?
     private var isHeld = false
-    /// Messages of ``post(_:within:)`` that Corosync has not taken yet, and since when it took none.
-    private nonisolated let unsent = Mutex<(count: Int, since: ContinuousClock.Instant)>((0, .now))
 
     private struct WaitingMessage {
         var bytes: [UInt8]
@@ -44,9 +42,9 @@ public actor ProcessGroup {
 
     public nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
-    private init(name: String, limits: EventLimits) {
+    private init(name: String, limits: EventLimits, executor: ThreadExecutor) {
         self.name = name
-        executor = ThreadExecutor(label: "apus-cpg")
+        self.executor = executor
         outlet = EventOutlet(limits: limits)
         events = outlet.events
     }
@@ -56,18 +54,19 @@ public actor ProcessGroup {
     /// - Parameters:
     ///   - name: 1 to 127 bytes; a group exists while it has members.
     ///   - limits: How far the reader of ``events`` may fall behind.
+    ///   - executor: The thread that sends and receives. An owner that passes its own saves two thread switches per message.
     /// - Throws: ``CorosyncError/notConnected(after:_:)``, ``CorosyncError/refused(call:_:)`` at once for want of permission.
     public static func join(
-        _ name: String, limits: EventLimits = EventLimits(), within limit: Duration = .seconds(10)
+        _ name: String, limits: EventLimits = EventLimits(), on executor: ThreadExecutor, within limit: Duration = .seconds(10)
     ) async throws(CorosyncError) -> ProcessGroup {
         guard (1...Int(CPG_MAX_NAME_LENGTH - 1)).contains(name.utf8.count), !name.utf8.contains(0) else { throw .invalidName(name) }
-        let group = ProcessGroup(name: name, limits: limits)
+        let group = ProcessGroup(name: name, limits: limits, executor: executor)
         do throws(CorosyncError) {
             try await withDeadline("cpg_join", limit) { deadline throws(CorosyncError) in
                 try await group.open(limit: limit, until: deadline)
             }
         } catch {
-            // The thread may be blocked in a call; whatever comes of it is closed when it returns.
+            // The connection may be blocked in a call; whatever comes of it is closed when it returns.
             Task { await group.close(nil) }
             throw error
         }
@@ -92,34 +91,23 @@ public actor ProcessGroup {
     /// Hands one message over without waiting until Corosync has taken it. Messages that are handed over one after the other keep their
     /// order.
     ///
-    /// For who cannot go on without it: when Corosync does not take it, ``events`` ends with ``ProcessGroupEvent/lost(_:)``. When
-    /// Corosync hangs in a call nothing is told; see ``stalledSince``.
-    public nonisolated func post(_ bytes: [UInt8], within limit: Duration = .seconds(10)) {
-        let now = ContinuousClock.now
-        unsent.withLock { unsent in
-            if unsent.count == 0 { unsent.since = now }
-            unsent.count += 1
-        }
-        // Straight onto the thread: a task for each message would cost more than the message.
-        executor.run {
-            self.assumeIsolated {
-                $0.wait(WaitingMessage(bytes: bytes, limit: limit, deadline: now + limit, continuation: nil))
-            }
-        }
+    /// If Corosync does not accept the message within the limit, ``events`` ends with ``ProcessGroupEvent/lost(_:)``.
+    public func post(_ bytes: [UInt8], within limit: Duration = .seconds(10)) {
+        wait(WaitingMessage(bytes: bytes, limit: limit, deadline: .now + limit, continuation: nil))
     }
 
     /// Keeps messages back, or lets them go.
     ///
     /// While a new ring is synchronised Corosync takes none; one that waits for it keeps its main loop turning, at real-time priority. Where
     /// several share a few processors none of them gets on then. ``VotequorumEvent`` tells when that time begins and ends.
-    public nonisolated func hold(_ isHeld: Bool) { executor.run { self.assumeIsolated { $0.held(isHeld) } } }
-
-    /// Since when Corosync has taken none of the messages that were handed over; nil when none waits.
-    public nonisolated var stalledSince: ContinuousClock.Instant? { unsent.withLock { $0.count > 0 ? $0.since : nil } }
-
-    /// This process as the others see it.
-    public nonisolated func localMember(within limit: Duration = .seconds(5)) async throws(CorosyncError) -> GroupMember {
-        try await withDeadline("cpg_local_get", limit) { _ throws(CorosyncError) in try await self.local() }
+    public func hold(_ isHeld: Bool) {
+        guard self.isHeld != isHeld else { return }
+        self.isHeld = isHeld
+        guard !isHeld else { return }
+        // Corosync had no chance to take them meanwhile.
+        let now = ContinuousClock.now
+        for place in line.indices where line[place].continuation == nil { line[place].deadline = now + line[place].limit }
+        if retry == nil { sendLine() }
     }
 
     /// Leaves; the others see the reason `left`. ``events`` ends. Returns at once when Corosync does not answer.
@@ -134,43 +122,16 @@ public actor ProcessGroup {
 
     // MARK: On the thread
 
-    private func handle(_ call: String) throws(CorosyncError) -> cpg_handle_t {
-        guard case .open(let handle, _) = state else { throw .closed(call: call) }
-        return handle
-    }
-
     private func open(limit: Duration, until deadline: ContinuousClock.Instant) async throws(CorosyncError) {
-        var handle: cpg_handle_t = 0
-        let context = Unmanaged.passRetained(outlet)
-        do throws(CorosyncError) {
-            try await connecting("cpg_model_initialize", limit: limit, until: deadline) { Self.initialize(&handle, context) }
-        } catch {
-            context.release()
-            throw error
-        }
-        let opened = handle
-        let giveBack: @Sendable () -> Void = {
-            _ = cpg_finalize(opened)
-            // Only now can no callback come any more.
-            context.release()
-        }
+        let handle = try await connection.join(name, delivering: outlet, limit: limit, until: deadline)
         guard case .opening = state else {
-            giveBack()
+            connection.finalize(handle)
             throw .closed(call: "cpg_join")
         }
-        var descriptor: Int32 = -1
-        let code = cpg_fd_get(handle, &descriptor)
-        guard code == CS_OK else {
-            giveBack()
-            throw .refused(call: "cpg_fd_get", CorosyncCode(code))
-        }
         let watch = executor.watch(
-            descriptor, onReadable: { [weak self] in self?.assumeIsolated { $0.dispatch() } }, onEnd: giveBack)
+            handle.descriptor, onReadable: { [weak self] in self?.assumeIsolated { $0.dispatch() } },
+            onEnd: { [connection] in connection.finalize(handle) })
         state = .open(handle, watch)
-        try await retrying("cpg_join", limit: limit, until: deadline) { () throws(CorosyncError) in
-            var group = Self.groupName(self.name)
-            return cpg_join(try self.handle("cpg_join"), &group)
-        }
     }
 
     /// Waits in line: one message at a time is tried, so that many senders keep their order and do not crowd Corosync when it is busy.
@@ -181,17 +142,6 @@ public actor ProcessGroup {
         try result.get()
     }
 
-    private func held(_ isHeld: Bool) {
-        guard self.isHeld != isHeld else { return }
-        self.isHeld = isHeld
-        guard !isHeld else { return }
-        // Corosync had no chance to take them meanwhile.
-        let now = ContinuousClock.now
-        for place in line.indices where line[place].continuation == nil { line[place].deadline = now + line[place].limit }
-        unsent.withLock { $0.since = now }
-        if retry == nil { sendLine() }
-    }
-
     private func wait(_ message: WaitingMessage) {
         line.append(message)
         if line.count == 1 { sendLine() }
@@ -199,7 +149,6 @@ public actor ProcessGroup {
 
     private func settle(_ message: WaitingMessage, _ result: Result<Void, CorosyncError>) {
         if let continuation = message.continuation { return continuation.resume(returning: result) }
-        unsent.withLock { $0 = ($0.count - 1, .now) }
         if case .failure(let error) = result { close(error) }
     }
 
@@ -240,19 +189,14 @@ public actor ProcessGroup {
         }
         // Also when it waited behind others: a late message is worse than none.
         guard ContinuousClock.now < message.deadline else { return .failure(.busy(call: call, after: message.limit)) }
+        guard handle.isWritable else { return nil }
         let code = message.bytes.withUnsafeBytes { buffer in
             // libcpg only reads what the vector points to.
             var vector = iovec(iov_base: UnsafeMutableRawPointer(mutating: buffer.baseAddress), iov_len: buffer.count)
-            return cpg_mcast_joined(handle, CPG_TYPE_AGREED, &vector, 1)
+            return cpg_mcast_joined(handle.value, CPG_TYPE_AGREED, &vector, 1)
         }
         if code == CS_ERR_TRY_AGAIN { return nil }
         return code == CS_OK ? .success(()) : .failure(.refused(call: call, CorosyncCode(code)))
-    }
-
-    private func local() throws(CorosyncError) -> GroupMember {
-        var node: UInt32 = 0
-        try check("cpg_local_get", cpg_local_get(try handle("cpg_local_get"), &node))
-        return GroupMember(node: CorosyncNodeID(rawValue: node), processID: UInt32(bitPattern: getpid()))
     }
 
     private func dispatch() {
@@ -260,7 +204,7 @@ public actor ProcessGroup {
         // Not all there is: under a flood that has no end, and messages of our own wait for the same thread. What is left keeps the
         // descriptor readable.
         var code = CS_OK
-        for _ in 0..<128 where code == CS_OK { code = cpg_dispatch(handle, CS_DISPATCH_ONE_NONBLOCKING) }
+        for _ in 0..<128 where code == CS_OK { code = cpg_dispatch(handle.value, CS_DISPATCH_ONE_NONBLOCKING) }
         if let failure = outlet.failure {
             close(failure)
         } else if code != CS_OK && code != CS_ERR_TRY_AGAIN {
@@ -268,13 +212,13 @@ public actor ProcessGroup {
         }
     }
 
-    private func leaveAndClose() {
-        if case .open(let handle, _) = state, !isHeld {
-            var group = Self.groupName(name)
-            // Refused or not, the connection closes, and with it the membership.
-            _ = cpg_leave(handle, &group)
+    private func leaveAndClose() async {
+        guard case .open(let handle, _) = state, !isHeld else { return close(nil) }
+        await withCheckedContinuation { continuation in
+            // In one step, so that this thread does not use the handle again, and the request precedes the end of the connection.
+            connection.leave(name, handle) { continuation.resume() }
+            close(nil)
         }
-        close(nil)
     }
 
     private func close(_ reason: CorosyncError?) {
