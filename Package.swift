@@ -179,7 +179,7 @@ let package = Package(
             [
                 "ApplyRules", "Manifests", "VMDefinitions",
                 "ByteStreams", "ClusterAPI", "ClusterModel", "CZlib", "DurableFiles", "Executors", "NodeIdentity", crypto, lifecycle,
-                logging,
+                logging, nioPosix,
                 nioCore, nioFoundation, nioHTTP1, nioSSL, nioTLS, nioWebSocket, .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "HummingbirdCore", package: "hummingbird"), .product(name: "NIOHTTP2", package: "swift-nio-http2"),
                 .product(name: "NIOHTTPTypes", package: "swift-nio-extras"),

@@ -162,26 +162,23 @@ public struct NodeServer: Service {
         publish: @escaping @Sendable () throws(NodeServerError) -> Void = {}
     ) async throws {
         let failure = Mutex<NodeServerError?>(nil)
-        var configuration = ApplicationConfiguration(address: address, serverName: "apus")
-        if roster == nil { configuration.availableConnectionsDelegate = .maximum(limits.connections, logger: logger) }
-        let application = Application(
-            router: Routes(
-                node: node, version: version, limits: limits,
-                callers: CallerRegister(identity: cluster?.identity, refusal: refusal), roster: roster, jobs: jobs
-            ).router(), server: server,
-            configuration: configuration,
-            onServerRunning: { channel in
+        let routes = Routes(
+            node: node, version: version, limits: limits, callers: CallerRegister(identity: cluster?.identity, refusal: refusal),
+            roster: roster, jobs: jobs)
+        let listener = HTTPListener(
+            router: routes.router(), server: server, address: address, connectionLimit: roster == nil ? limits.connections : nil,
+            logger: logger)
+        do {
+            try await listener.run { channel in
                 do throws(NodeServerError) {
                     try publish()
                     await opened.add(port: channel.localAddress?.port)
                 } catch {
-                    // Hummingbird's callback cannot throw: close the listener, which ends the run below, and say why there.
+                    // Hummingbird's callback cannot throw: close the listener, which ends the run, and say why below.
                     failure.withLock { $0 = error }
                     channel.close(promise: nil)
                 }
-            }, logger: logger)
-        do {
-            try await application.run()
+            }
         } catch is CancellationError {
             return
         } catch let error as IOError {

@@ -108,19 +108,18 @@ public struct ConsoleServer: Service {
         let address = listener.address ?? (HostAddress.isPresent("::1") ? "::" : "0.0.0.0")
         let router = routes.router(pages: WebPages(folder: listener.files, port: listener.port, consoleURLs: listener.consoleURLs))
         let (limits, identity, roster) = (limits, listener.identity, roster)
-        let application = Application(
+        let http = HTTPListener(
             router: router,
             server: .init { responder in
                 ChangingTLSChannel(
                     base: NegotiatedHTTPChannel(responder: responder, idle: limits.idle), identity: identity, roster: roster,
                     handshakeLimit: limits.handshake, demandsCertificate: false)
             },
-            configuration: ApplicationConfiguration(address: .hostname(address, port: listener.port), serverName: "apus"),
-            onServerRunning: { channel in
-                guard let port = channel.localAddress?.port else { return }
-                logger.notice("web console started", metadata: ["port": "\(port)"])
-                await onListening(port)
-            }, logger: logger)
-        try await application.run()
+            address: .hostname(address, port: listener.port), logger: logger)
+        try await http.run { channel in
+            guard let port = channel.localAddress?.port else { return }
+            logger.notice("web console started", metadata: ["port": "\(port)"])
+            await onListening(port)
+        }
     }
 }
