@@ -14,6 +14,7 @@ package actor ImageLibrary: NodeComponent {
     private let storage: StorageAccess
     private let allocator: VolumeAllocator
     package nonisolated let uploads: UploadFolder
+    private var nextUploadCleanup = ContinuousClock.now
 
     /// The images that this node is adding.
     private var additions: [ImageName: Job] {
@@ -188,7 +189,10 @@ package actor ImageLibrary: NodeComponent {
 
     /// Removes the images that this node did not finish. The coordinator also removes incomplete images that no node is responsible for.
     package func tidy() async {
-        await uploads.tidy()
+        if ContinuousClock.now >= nextUploadCleanup {
+            nextUploadCleanup = .now + .seconds(3_600)
+            await uploads.tidy()
+        }
         // An addition or removal can finish while the state is read, so both are checked before and after.
         let active = await storage.imageRemovals.union(additions.keys)
         guard let state = await registry.state, let id = registry.nodeID else { return }

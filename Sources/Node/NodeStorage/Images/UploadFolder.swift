@@ -14,7 +14,6 @@ package actor UploadFolder {
 
     private let path: String
     private let node: NodeName
-    private var nextTidying = ContinuousClock.now
     /// Left free for everything else.
     static let reserve: UInt64 = 1 << 30
     private static let life: TimeInterval = 86_400
@@ -86,10 +85,8 @@ package actor UploadFolder {
     /// Removes a file that is an image now; any other one stays.
     package func finish(_ path: String) { if let upload = upload(at: path) { remove(upload.id) } }
 
-    /// Removes what nobody goes on with. Cheap to call often.
+    /// Removes what nobody goes on with.
     func tidy() {
-        guard ContinuousClock.now >= nextTidying else { return }
-        nextTidying = .now + .seconds(3_600)
         for id in ids() {
             let changes = [folder(of: id), read(id)?.upload.path].compactMap(\.self).compactMap { path in
                 try? FileManager.default.attributesOfItem(atPath: path)[.modificationDate] as? Date
