@@ -296,8 +296,8 @@ public actor WitnessArbiter {
 
     private func open() async throws {
         await drop()
-        // Opening calls other components, which must not delay the arbitration.
-        medium = try await withTaskExecutorPreference(ThreadExecutor(label: "witness-open").tasks) { try await openMedium() }
+        // Opening calls other components, which must not delay the arbitration. The thread of an iSCSI session inherits this name.
+        medium = try await withTaskExecutorPreference(ThreadExecutor(label: "witness-session").tasks) { try await openMedium() }
     }
 
     private func drop() async {
