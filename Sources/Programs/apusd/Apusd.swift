@@ -36,7 +36,7 @@ struct Apusd: AsyncParsableCommand {
     var check = false
 
     func run() async throws {
-        HeapTrimmer.releaseFreedMemory()
+        HeapTrimmer.configure()
         LoggingSystem.bootstrap { label in StructuredLogHandler(label: label) }
         var logger = Logger(label: "apusd")
         logger.logLevel = logLevel.level

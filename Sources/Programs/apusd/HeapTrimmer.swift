@@ -1,6 +1,6 @@
 import CMalloc
 import Executors
-import Glibc
+import Foundation
 import ServiceLifecycle
 
 /// Returns freed memory to the system at rest, and lets malloc keep it while the service transfers data (decision 0108).
@@ -15,12 +15,35 @@ struct HeapTrimmer: Service {
     private static let transferCPUTime = Duration.milliseconds(10)
     /// The quiet intervals after which the transfer has ended.
     private static let quietIntervals = 3
+    /// The most arenas. It is glibc's default for two CPUs.
+    private static let arenas: Int32 = 16
 
-    /// Applies the thresholds for a service at rest. Call it before the first large allocation.
-    static func releaseFreedMemory() {
+    /// Configures malloc. Call it before the service starts its threads.
+    static func configure() {
+        mallopt(M_ARENA_MAX, arenas)
+        lowerThresholds()
+    }
+
+    private static func lowerThresholds() {
         mallopt(M_MMAP_THRESHOLD, 256 << 10)
         mallopt(M_TRIM_THRESHOLD, 512 << 10)
+    }
+
+    private static func releaseFreedMemory() {
+        lowerThresholds()
         malloc_trim(0)
+        // That call skips the free space at the end of each thread's arena, which glibc releases only when 64 KiB are freed there.
+        // New threads get the unused arenas first and then all arenas in turn, so these threads reach each one.
+        for _ in 0..<2 * arenas {
+            Thread.detachNewThread {
+                let block = malloc(128 << 10)
+                // The compiler would remove an unused allocation.
+                malloc_usable_size(block)
+                free(block)
+                // The next thread would otherwise inherit this arena.
+                usleep(100_000)
+            }
+        }
     }
 
     /// Applies the highest thresholds that glibc would select.
