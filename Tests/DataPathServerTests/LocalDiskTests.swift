@@ -132,7 +132,8 @@ final class LocalDiskTests: Sendable {
         await expectError("of free space") { try await LocalDiskStore.check(at: path, byteCount: 1 << 59) }
         await expectError("Specify a size between") { try await LocalDiskStore.check(at: path, byteCount: .max) }
         await expectError("absolute") { try await LocalDiskStore.check(at: "disk.img", byteCount: 8 << 20) }
-        await expectError("not a regular file") { try await LocalDiskStore.check(at: directory, byteCount: 8 << 20) }
+        try #require(mkfifo(directory + "/pipe", 0o600) == 0)
+        await expectError("not a regular file") { try await LocalDiskStore.check(at: directory + "/pipe", byteCount: 8 << 20) }
         await expectError("in memory") { try await LocalDiskStore.check(at: "/dev/shm/apus-\(UUID())", byteCount: 8 << 20) }
         let file = try LocalFile(path, flags: O_RDWR | O_CREAT)
         try file.extend(to: 8 << 20)

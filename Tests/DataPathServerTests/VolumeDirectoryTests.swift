@@ -120,7 +120,8 @@ final class VolumeDirectoryTests: Sendable {
         }
         #expect(try fileNames().count == disks.count, "seed \(seed)")
         // The directory has reserved the size of the volume and its label, once.
-        #expect(try paths.reduce(0) { try $0 + Self.status(of: $1).st_blocks } * 512 >> 20 == 17, "seed \(seed)")
+        let reserved = try paths.reduce(0) { try $0 + Self.status(of: $1).st_blocks * 512 }
+        #expect(reserved >> 20 == 17, "seed \(seed)")
     }
 
     @Test("A request that spans files reaches each of them, and a write to a file is visible in the volume")

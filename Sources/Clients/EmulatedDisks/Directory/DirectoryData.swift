@@ -20,8 +20,8 @@ final class DirectoryData: LocalData {
         var moving: [Range<UInt64>]
         /// A file that cannot be opened fails only the requests for its own disk.
         var files: [UUID: Result<OpenFile, EmulatedDiskError>]
-        /// Makes the next request open the failed files again.
-        var needsReload = false
+        /// The ranges of those files. Each request for them tries to open the files again.
+        var damaged: [Range<UInt64>]
     }
 
     private let directory: VolumeDirectory
@@ -75,7 +75,7 @@ final class DirectoryData: LocalData {
     ) throws(EmulatedDiskError) {
         let range = offset - LocalDiskStore.dataOffset..<offset - LocalDiskStore.dataOffset + count
         while true {
-            let layout = try currentLayout()
+            let layout = try currentLayout(for: range)
             if layout.moving.contains(where: range.overlaps) {
                 // The lock is free when the move has ended, or its process has.
                 let lock = try directory.lock()
@@ -94,18 +94,17 @@ final class DirectoryData: LocalData {
     ) throws(EmulatedDiskError) {
         let start = range.lowerBound
         for piece in layout.index.pieces(of: range) {
-            let result = piece.file.flatMap { layout.files[$0] }
-            if case .failure = result { self.layout.withLock { $0?.needsReload = true } }
-            let open = try result?.get()
+            let open = try piece.file.flatMap { layout.files[$0] }?.get()
             defer { if isChange { open?.changeCount.add(1, ordering: .releasing) } }
             try body(open?.file ?? volume, piece.offset, Int(piece.range.lowerBound - start)..<Int(piece.range.upperBound - start))
         }
     }
 
-    private func currentLayout() throws(EmulatedDiskError) -> Layout {
+    private func currentLayout(for range: Range<UInt64> = 0..<0) throws(EmulatedDiskError) -> Layout {
         try layout.withLock { layout throws(EmulatedDiskError) in
+            if let old = layout, old.damaged.contains(where: range.overlaps) { layout = try load(reusing: old.files) }
             while true {
-                if let layout, !layout.needsReload, directory.isCurrent(layout.source) { return layout }
+                if let layout, directory.isCurrent(layout.source) { return layout }
                 layout = try load(reusing: layout?.files ?? [:])
             }
         }
@@ -116,14 +115,16 @@ final class DirectoryData: LocalData {
         // A write must not reach a location that a power failure could remove from the map.
         try directory.flushMap()
         var files: [UUID: Result<OpenFile, EmulatedDiskError>] = [:]
+        var damaged: [Range<UInt64>] = []
         for entry in map.files where !entry.ranges.isEmpty {
             if case .success(let file) = opened[entry.id] {
                 files[entry.id] = .success(file)
             } else {
                 files[entry.id] = Result { () throws(EmulatedDiskError) in try open(entry) }
+                if case .failure = files[entry.id] { damaged += entry.ranges }
             }
         }
-        return Layout(source: source, index: DiskFileIndex(map), moving: map.moving, files: files)
+        return Layout(source: source, index: DiskFileIndex(map), moving: map.moving, files: files, damaged: damaged)
     }
 
     private func open(_ entry: DiskFileMap.File) throws(EmulatedDiskError) -> OpenFile {
