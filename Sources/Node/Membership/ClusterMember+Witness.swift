@@ -89,6 +89,7 @@ extension ClusterMember {
             case .notHeld: feed(.witnessLost)
             case .holder(let node): standing.witnessHolder = node
             case .problem(let problem): standing.witnessProblem = problem
+            case .voted: break
             }
             wakeVoter.put(())
             publish()

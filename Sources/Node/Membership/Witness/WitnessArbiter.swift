@@ -119,6 +119,8 @@ public actor WitnessArbiter {
         var held: HeldTenure?
         var holder: NodeID?
         var problem: String?
+        /// The sequence number of the ring that ``currentVote`` is for.
+        var votedRing: UInt64?
     }
 
     /// Reads the newest configuration. Only the holder: it has passed the barrier, so nothing older can land after what it reads.
@@ -196,7 +198,7 @@ public actor WitnessArbiter {
                 self.vote.withLock { $0 = cast }
             }
         }
-        let standing = Standing(held: held, holder: holder, problem: lastProblem)
+        let standing = Standing(held: held, holder: holder, problem: lastProblem, votedRing: currentVote?.ringSequence)
         if standing != toldStanding { standings.put(standing) }
         toldStanding = standing
         guard !hasEnded else { return }

@@ -124,6 +124,7 @@ public final class WitnessPort: Sendable {
             if now.held != last?.held { report.yield(now.held.map { .held(id: $0.number) } ?? .notHeld) }
             if last == nil || now.holder != last?.holder { report.yield(.holder(now.holder)) }
             if last == nil || now.problem != last?.problem { report.yield(.problem(now.problem)) }
+            if now.votedRing != nil, now.votedRing != last?.votedRing { report.yield(.voted) }
             last = now
         }
     }
@@ -137,4 +138,6 @@ public enum WitnessChange: Hashable, Sendable {
     case holder(NodeID?)
     /// Why it cannot be used; nil when it can again.
     case problem(String?)
+    /// ``WitnessPort/vote`` is for a new ring. Corosync delivers no messages until it has that vote.
+    case voted
 }
