@@ -28,8 +28,7 @@ package actor SourceRunner {
     private var account = MigrationAccount()
     /// The relay that waits for the destination. It is kept while the destination is busy, and exits when it is released.
     private var sender: SendingRelay?
-    /// Not a child of the task group, which would wait for storage that does not respond.
-    private var earlyFlush: Task<Void, Never>?
+    private var earlyFlush: EarlyFlush?
     private var lastStatistics = ContinuousClock.now
     private var bitmaps: BitmapTransfer { BitmapTransfer(local: local, migration: id, logger: tools.logger) }
 
@@ -120,7 +119,7 @@ package actor SourceRunner {
             return nil
         }
         sender = nil
-        earlyFlush?.cancel()
+        earlyFlush = nil
         guard let ending else {
             await switchover.frames.close(hasMoved: false)
             account.end()
@@ -141,22 +140,9 @@ package actor SourceRunner {
         let isWanted = rules.isSwitchoverNear || switchover.cut != nil
         guard isWanted != switchover.isRecording else { return }
         switchover.isRecording = isWanted
-        earlyFlush?.cancel()
+        let isGuestRunning = machine.before == .running && switchover.cut == nil
+        earlyFlush = isWanted && isGuestRunning ? EarlyFlush(logger: tools.logger, flush: tools.flushVolumes) : nil
         if isWanted { await switchover.frames.startRecording() } else { await switchover.frames.stopRecording() }
-        if isWanted, machine.before == .running { earlyFlush = Task { await self.flushUntilStop() } }
-    }
-
-    /// Keeps the write caches of the volumes small, because the flushes in the pause also wait for the data of other VMs.
-    private func flushUntilStop() async {
-        while switchover.cut == nil {
-            let began = ContinuousClock.now
-            do { try await tools.flushVolumes() } catch {
-                if Task.isCancelled { return }
-                return tools.logger.info("failed to flush the volumes early", metadata: ["id": "\(id)", "reason": "\(error)"])
-            }
-            // Slow storage spends at most a third of its time on these flushes.
-            guard await pause(for: max(.milliseconds(25), (ContinuousClock.now - began) * 2)) else { return }
-        }
     }
 
     /// Reports once a second whether a step that moves no memory is still being worked on.
@@ -182,6 +168,7 @@ package actor SourceRunner {
             switch event.kind {
             case .stop:
                 switchover.cut = event.microsecondsSince1970
+                earlyFlush = nil
                 // QEMU reads the command while it flushes the disks.
                 if order.kind == .live { await local.monitor.stage(.migrateContinue()) }
             case .migration(let status):
