@@ -86,8 +86,6 @@ final class RADOSConnection: @unchecked Sendable {
             // A fence needs a monitor, and the failed host may have run the current one. The default timeout is 30 s.
             "mon_client_ping_interval": "1", "mon_client_ping_timeout": "3", "mon_client_hunt_interval": "1",
             "rbd_io_scheduler": "none", "rbd_default_data_pool": "",
-            // With the default of two threads, the steps of each request wake the other thread (decision 0106).
-            "librados_thread_count": carriesData ? "1" : "2",
         ]
         return options.map { ($0.key, $0.value) } + OpenImage.requiredOptions.map { ($0.key, $0.value) }
     }
