@@ -21,6 +21,8 @@ openssl x509 -req -days 30 -in "$tls/request.pem" -CA "$tls/ca-cert.pem" -CAkey 
   -extfile <(echo "subjectAltName=IP:$1"; echo "extendedKeyUsage=serverAuth,clientAuth") 2>/dev/null
 ln "$tls/server-cert.pem" "$tls/client-cert.pem"
 ln "$tls/server-key.pem" "$tls/client-key.pem"
+# Without this file, each incoming QEMU searches for a prime, which takes a random time of up to a second. Its manual recommends the file.
+openssl genpkey -genparam -algorithm DH -pkeyopt group:ffdhe2048 -out "$tls/dh-params.pem"
 
 # Everything that could cost time and is not needed to move a machine is off: no TLS between daemons, no authentication, no relabelling, no
 # control groups, no lock or log daemon. The comparison shall not be won by these.
