@@ -5,7 +5,7 @@
 # shellcheck source=Lab/hosts/kvm-common.sh
 . "$(dirname "$(realpath "$0")")/kvm-common.sh"
 nodes=(n1) variant=() packages=() lab_package=
-volume=/var/lib/apus-volumes/local
+volume=/var/lib/apus-volumes/local.img file=/var/lib/apus-volumes/file.img
 if [ "${1:-}" = --bench ]; then variant=(--kvm); export APUS_HOSTS_MEMORY=${APUS_HOSTS_MEMORY:-2560}; shift; fi
 [ $# != 0 ] || set -- "$here"/../../build-packages/${DEBIAN:+$DEBIAN/}{,lab/}*.deb
 for package; do
@@ -65,7 +65,7 @@ on n1 60 "[ ! -e /etc/apus/node.yaml ] && [ ! -e ${volume%/*} ]" || die "a rejec
 
 step "apus init"
 prints "https://10.90.0.1:7061/*Password*bridge: br0" "apus init --address 10.90.0.1" || die "apus init failed"
-prints "already set up" "apus init" || die "apus init cannot be repeated"
+prints "already set up" "apus init && apus init --volume $volume" || die "apus init cannot be repeated"
 [ "$(network)" = "$before" ] || die "apus init changed the network"
 
 step "creating a VM"
@@ -104,8 +104,8 @@ if [ ${#variant[@]} != 0 ]; then
 fi
 
 step "moving the running VM to a file"
-on n1 600 "apus disk add local $volume.img --size 256M --label file && apus disk drain local --to file" || die "cannot drain the volume"
-check_vm 3 $volume.img
+on n1 600 "apus disk add local $file --size 256M --label file && apus disk drain local --to file" || die "cannot drain the volume"
+check_vm 3 $file
 
 step "moving the running VM to a block device"
 device=$(on n1 60 "truncate -s 256M /root/disk && losetup --find --show /root/disk") || die "cannot create a loop device"

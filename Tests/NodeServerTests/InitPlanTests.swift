@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import ClusterModel
+import EmulatedDisks
 import Foundation
 import Testing
 
@@ -55,6 +56,23 @@ final class InitPlanTests {
         }
         let failure = await #expect(throws: CommandFailure.self) { try await self.makePlan("--name n1 --address 192.0.2.77", on: nil) }
         #expect(failure?.message?.contains("not a network address") == true)
+    }
+
+    @Test("The default path becomes a directory or stays a file, and names the same volume afterward", arguments: [false, true])
+    func defaultLayout(hasFile: Bool) async throws {
+        let path = directory + "/volumes/local.img"
+        if hasFile { _ = try await LocalDiskStore.create(at: path, byteCount: 32 << 20) }
+        try FirstVolume.createDirectory(at: path)
+        if !hasFile {
+            #expect(try await makePlan("--volume \(path) --size 32MiB", on: standalone).volume?.path == path)
+            _ = try await LocalDiskStore.create(at: path, byteCount: 32 << 20)
+        }
+        #expect(FileManager.default.fileExists(atPath: path + "/disks.json") != hasFile)
+        let found = try #require(try await LocalDiskStore.identify(at: path))
+        var state = standalone
+        (state.cluster, state.volumes) = ("n1", [found.id: "local"])
+        #expect(try await makePlan("--volume \(path) --size 32MiB", on: state).volume == nil)
+        #expect(found.path == path)
     }
 
     @Test("The default size leaves at least half of the free space") func defaultSize() throws {

@@ -7,15 +7,13 @@ import Foundation
 /// Selects and checks the location and size of the volume of `apus init`.
 enum FirstVolume {
     /// Outside the state directory, which a purge of the package deletes.
-    static let defaultPath = "/var/lib/apus-volumes/local"
-    /// The default of earlier versions. A server that has this file keeps using it.
-    private static let previousDefaultPath = defaultPath + ".img"
+    /// It is a file on servers that an earlier version has set up, and a directory on new ones (decision 0107).
+    static let defaultPath = "/var/lib/apus-volumes/local.img"
 
     /// Returns nil if the cluster already has the requested volume.
     static func request(for options: InitCommand, existing: [DiskID: String]) async throws -> AddLocalVolumeRequest? {
         guard existing.isEmpty || options.volume != nil || options.size != nil || options.label != nil else { return nil }
-        let fallback = FileManager.default.fileExists(atPath: previousDefaultPath) ? previousDefaultPath : defaultPath
-        let path = URL(fileURLWithPath: options.volume ?? fallback).standardized.path
+        let path = URL(fileURLWithPath: options.volume ?? defaultPath).standardized.path
         let found = try await LocalDiskStore.identify(at: path)
         if let found, let size = options.size, size != found.byteCount {
             throw CommandFailure(
@@ -37,10 +35,9 @@ enum FirstVolume {
         return request
     }
 
-    /// Creates the default directory, because the node creates a file at a path that does not exist. The users of VMs must enter it.
-    static func prepare(_ request: AddLocalVolumeRequest) throws {
-        guard request.path == defaultPath else { return }
-        for path in [(defaultPath as NSString).deletingLastPathComponent, defaultPath] where !FileManager.default.fileExists(atPath: path) {
+    /// Creates the directory of a volume unless its path exists, because the node would create a file. The users of VMs must enter it.
+    static func createDirectory(at path: String) throws {
+        for path in [(path as NSString).deletingLastPathComponent, path] where !FileManager.default.fileExists(atPath: path) {
             try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o755])
         }
     }

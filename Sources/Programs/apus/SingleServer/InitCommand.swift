@@ -78,7 +78,7 @@ struct InitCommand: AsyncParsableCommand {
         if let name = plan.cluster { try await server.createCluster(name) }
         var hasOldVMs = false
         if let request = plan.volume {
-            try FirstVolume.prepare(request)
+            if volume == nil { try FirstVolume.createDirectory(at: request.path) }
             hasOldVMs = try await client.call(Endpoints.addLocalVolume, body: request).volumeState == .unused
         }
         let url = try await client.call(Endpoints.doors).first?.url
