@@ -423,8 +423,8 @@ let package = Package(
         tests(
             "NodeServerTests",
             [
-                "TestSupport", "apus", "ClusterAPI", "ClusterModel", "NodeClient", "NodeIdentity", "NodeServer", "NodeService",
-                "NodeValidation",
+                "TestSupport", "apus", "ClusterAPI", "ClusterModel", "EmulatedDisks", "NodeClient", "NodeIdentity", "NodeServer",
+                "NodeService", "NodeValidation",
                 "SeededRandom", "Validation", argumentParser, lifecycle, logging, subprocess,
             ]),
         // A process of its own, to be killed and traced by the tests.
