@@ -71,7 +71,7 @@ extension Lab {
         if LabStorage.createsDirectories {
             try Files.makeFolder(localVolumePath(label))
             // The users of VMs must reach their disk files.
-            for path in [folder.disks, folder.backends] where chmod(path, 0o711) != 0 {
+            for path in [LabFolder.diskRoot, folder.disks, folder.backends] where chmod(path, 0o711) != 0 {
                 throw .file(path: path, reason: "cannot change the mode: \(String(cString: strerror(errno)))")
             }
         }
