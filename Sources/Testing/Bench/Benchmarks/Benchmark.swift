@@ -61,13 +61,13 @@ enum Benchmark: String, CaseIterable, Sendable {
         let standard =
             switch self {
             case .control: PairPlan(pairs: 12, pairsPerBoot: 4)
-            case .liveEcho: PairPlan(pairs: 20, pairsPerBoot: 5)
+            case .liveEcho: PairPlan(pairs: 15, pairsPerBoot: 5)
             case .liveIdle: PairPlan(pairs: 12, pairsPerBoot: 4)
             case .devicePause: PairPlan(pairs: 20, pairsPerBoot: 10)
             case .drain: PairPlan(pairs: 6, pairsPerBoot: 6)
             case .guestLoad: PairPlan(pairs: 24, pairsPerBoot: 6)
-            case .cephDisk, .localDisk, .localDirectory, .commit, .commitMany: PairPlan(pairs: 12, pairsPerBoot: 4)
-            case .failoverHeld, .failoverTaken, .failoverUnderLoad: PairPlan(pairs: 6, pairsPerBoot: 6)
+            case .cephDisk, .localDisk, .localDirectory: PairPlan(pairs: 12, pairsPerBoot: 4)
+            case .failoverHeld, .failoverTaken, .failoverUnderLoad: PairPlan(pairs: 9, pairsPerBoot: 9)
             default: PairPlan(pairs: 9, pairsPerBoot: 3)
             }
         return PairPlan(pairs: pairs ?? standard.pairs, pairsPerBoot: standard.pairsPerBoot)

@@ -10,7 +10,7 @@ extension Bench {
         let prefix = benchmark == .localDirectory ? "directory" : storage.hasSAN ? "guest" : "\(storage)"
         func rates(_ side: some Side) async throws -> [String: Double] {
             let command =
-                [side.lab.tools.client, "load", GuestShape.address, "--seconds", "0.25"] + metrics.flatMap { ["--only", $0.key] }
+                [side.lab.tools.client, "load", GuestShape.address, "--seconds", "0.2"] + metrics.flatMap { ["--only", $0.key] }
             let result = try await side.whileRunning { try await side.lab.client.exec(command, seconds: 300) }
             return try decode(result, "apus-lab-client load")
         }
