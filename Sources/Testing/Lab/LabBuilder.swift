@@ -92,6 +92,13 @@ public struct LabBuilder: Sendable {
         progress("networks: \(description.networks.map(\.rawValue).joined(separator: ", "))\(limit)")
 
         try Files.makeFolder(folder.disks, mode: 0o700)
+        if LabStorage.createsDirectories {
+            // The users of VMs must reach their disk files. The overlay of a node would miss a later change of these modes.
+            try Files.makeFolder(folder.backends)
+            for path in [LabFolder.diskRoot, folder.disks] where chmod(path, 0o711) != 0 {
+                throw .file(path: path, reason: "cannot change the mode: \(String(cString: strerror(errno)))")
+            }
+        }
         if description.storage.hasSAN {
             let san = SAN(keeper: lab.keeper(.san), folder: folder, description: description, credentials: record.credentials)
             try await san.makeDisks()

@@ -1,6 +1,5 @@
 import ClusterAPI
 import ClusterModel
-import Foundation
 import NodeClient
 
 /// Makes a cluster of a lab's nodes, by the calls that an administrator's commands make.
@@ -68,13 +67,7 @@ extension Lab {
 
     /// Creates a volume in a new file or directory at ``localVolumePath(_:)``. It is preallocated, and the cluster must have one node.
     public func makeLocalVolume(label: String, byteCount: UInt64 = 1 << 30) async throws(LabError) {
-        if LabStorage.createsDirectories {
-            try Files.makeFolder(localVolumePath(label))
-            // The users of VMs must reach their disk files.
-            for path in [LabFolder.diskRoot, folder.disks, folder.backends] where chmod(path, 0o711) != 0 {
-                throw .file(path: path, reason: "cannot change the mode: \(String(cString: strerror(errno)))")
-            }
-        }
+        if LabStorage.createsDirectories { try Files.makeFolder(localVolumePath(label)) }
         let request = AddLocalVolumeRequest(path: localVolumePath(label), label: label, byteCount: byteCount)
         do { _ = try await withClient { try await $0.call(Endpoints.addLocalVolume, body: request) } } catch {
             throw .refused("Cannot create the local volume \(label) of lab \(folder.prefix): \(error)")
