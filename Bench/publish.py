@@ -75,7 +75,7 @@ def readme_paragraphs(rows: dict[str, Row], source: str) -> list[str]:
     lines = [[title, ours(row), peer(row), ratio(row), row["verdict"]] for title, row in headlines(rows).items()]
     return [
         f"**Performance.** {source}",
-        table(["Median", "Apus", "Peer", "Ratio (95% interval)", "Apus is"], lines),
+        table(["Median", "Apus", "Peer", "Ratio (95% interval)", "Verdict"], lines),
         f"After one of two hosts loses power, its first VM runs again in {ours(failover)}, if the other host holds the witness disk. "
         f"{score(rows)} See [all measurements]({PAGE}).",
     ]
