@@ -26,8 +26,10 @@ struct DirectoryVolumeTests {
 
             try await shell.run("apus vm set \(guest.name) disk.root=80MiB disk.data=8MiB")
             try await verify(guest, fileSizes: [8, 80])
+            let service = shell.lab.nodes[0].member.processes(named: "apusd")
             try stage.signal(n1, SIGKILL, "apusd")
-            try await stage.settle()
+            try #require(try await eventually(within: 60) { shell.lab.nodes[0].member.processes(named: "apusd") != service })
+            try await awaitRunning(guest, shell)
             try await shell.run("apus vm set \(guest.name) disk.root=96MiB; apus vm clone \(guest.name) copy")
             try await verify(guest, fileSizes: [8, 96])
             #expect(try Self.owners(shell).filter { $0 == 0 }.count == 2, "The clone's files have returned to root.")
@@ -48,8 +50,8 @@ struct DirectoryVolumeTests {
             #expect(journal.good && journal.last >= acknowledged, "\(journal)")
             try await shell.lab.nodes[0].powerOn()
             try await shell.lab.nodes[0].waitForService(seconds: 90)
-            _ = try await guest.settle(within: 120)
-            try await guest.waitForGuest()
+            try await awaitRunning(guest, shell)
+            try await guest.awaitRecords(beyond: acknowledged)
             try await verify(guest, fileSizes: [8, 96])
             try await shell.run("apus vm stop \(guest.name) --force")
             #expect(try await eventually(within: 30) { try Self.owners(shell) == [0, 0] })
@@ -99,9 +101,26 @@ struct DirectoryVolumeTests {
     }
 
     private func withServer(_ body: (ShellLab) async throws -> Void) async throws {
+        let prefix = labPrefix.own
         try await LabStorage.$createsDirectories.withValue(true) {
-            try await ShellLab.with(in: "/var/lib/apus", nodes: 1, storage: .local, body)
+            try await TestLab.run(prefix: prefix) {
+                // `GuestMachine` needs a lab with two nodes. The second one stays outside the cluster.
+                let description = try LabDescription(prefix: prefix, nodeCount: 2, owner: getpid(), storage: .local)
+                let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
+                try await lab.formCluster(of: [lab.nodes[0]], witness: .none)
+                try await lab.makeVolume()
+                try await body(ShellLab(lab: lab, folder: "/var/lib/apus"))
+            }
         }
+    }
+
+    /// Waits until the restarted node service accepts changes and has the VM running.
+    private func awaitRunning(_ guest: GuestMachine, _ shell: ShellLab) async throws {
+        let isRunning = try await eventually(within: 120, every: 500) {
+            guard let status = try? await shell.client.clusterStatus(), status.isOpen else { return false }
+            return await guest.seen(from: n1)?.state == .running
+        }
+        try #require(isRunning)
     }
 
     private static func files(_ shell: ShellLab) throws -> [String] {
