@@ -21,9 +21,10 @@ def gap_entries(benchmark: str, guest: str, is_headline: bool) -> list[Entry]:
     ]
 
 
-def disk_entries(prefix: str, storage: str, headline: str) -> list[Entry]:
+def disk_entries(prefix: str, storage: str, headline: str = "", is_optional: bool = False) -> list[Entry]:
     return [
-        Entry(f"{prefix}-disk-{verb}-{depth}", f"{storage}, 4 KiB {verb}s, queue depth {depth}", headline == f"{verb}-{depth}")
+        Entry(f"{prefix}-disk-{verb}-{depth}", f"{storage}, 4 KiB {verb}s, queue depth {depth}", headline == f"{verb}-{depth}",
+              is_optional)
         for verb in ("read", "write") for depth in (1, 32)
     ]
 
@@ -39,10 +40,13 @@ ENTRIES = [
     Entry("guest-net-receive", "Guest network, receive", True),
     Entry("guest-net-send", "Guest network, send"),
     *disk_entries("guest", "iSCSI", "read-32"),
-    *disk_entries("ceph", "Ceph", ""),
+    *disk_entries("ceph", "Ceph"),
     *disk_entries("local", "Local file", "write-1"),
     Entry("local-disk-read-sequential", "Local file, 1 MiB reads"),
     Entry("local-disk-write-sequential", "Local file, 1 MiB writes"),
+    *disk_entries("directory", "Local directory", is_optional=True),
+    Entry("directory-disk-read-sequential", "Local directory, 1 MiB reads", is_optional=True),
+    Entry("directory-disk-write-sequential", "Local directory, 1 MiB writes", is_optional=True),
     Entry("commit-1k-p50-etcd", "Configuration change, latency", True),
     Entry("commit-64-writers", "Configuration changes, 64 writers"),
     Entry("failover-witness-held-first-machine", "Power cut to the first running VM"),
