@@ -26,11 +26,15 @@ extension VolumeService {
                 throw copyError(of: label, original: old, copy: found.path)
             }
             guard !storage.isOpenInVM(found.id) else {
+                // A deleted file stays readable while it is open, but a deleted directory has lost the map of its files.
+                let remedy =
+                    URL(fileURLWithPath: found.path).hasDirectoryPath
+                    ? "copy the data from within the guests"
+                    : "leave the VMs running, add an empty volume, and run `apus disk drain \(label)`"
                 throw error(
                     .refused,
                     "VMs still use the disk that was at \(old), so \(found.path) may lack their latest writes. To keep those writes, "
-                        + "leave the VMs running, add an empty volume, and run `apus disk drain \(label)`. To use \(found.path) as it is, "
-                        + "stop the VMs and repeat this command.")
+                        + "\(remedy). To use \(found.path) as it is, stop the VMs and repeat this command.")
             }
         }
         let id = found.id
