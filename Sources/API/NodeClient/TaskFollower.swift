@@ -5,8 +5,16 @@ import Synchronization
 
 /// Waits for a task for as long as it makes progress, also across a restart of its node service.
 public struct TaskFollower: Sendable {
-    /// Receives each status of the tasks that the calling code waits for.
-    @TaskLocal public static var observer: (@Sendable (ClusterTask) -> Void)?
+    /// A function as the value of a task-local would crash in a release build of Swift 6.3, which passes no type for it to the runtime.
+    private struct Observer { let receive: @Sendable (ClusterTask) -> Void }
+    @TaskLocal private static var observer: Observer?
+
+    /// Runs `body`, and passes each status of the tasks that it waits for to `receive`.
+    public static func observing<Result>(
+        with receive: @escaping @Sendable (ClusterTask) -> Void, _ body: () async throws -> Result
+    ) async rethrows -> Result {
+        try await $observer.withValue(Observer(receive: receive)) { try await body() }
+    }
 
     let link: NodeLink
     /// How long the task can run without progress.
@@ -127,7 +135,7 @@ public struct TaskFollower: Sendable {
     }
 
     private func show(_ task: ClusterTask) {
-        Self.observer?(task)
+        Self.observer?.receive(task)
         job?.report(JobProgress(task))
         guard let job, task.id == job.id else { return }
         job.update { status in

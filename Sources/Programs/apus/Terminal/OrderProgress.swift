@@ -84,8 +84,7 @@ enum OrderProgress {
             task.withLock { $0 = nil }
             Console.progress("\r\u{1B}[K")
         }
-        let observer: @Sendable (ClusterTask) -> Void = { status in task.withLock { $0 = status } }
-        return try await TaskFollower.$observer.withValue(observer) { try await order() }
+        return try await TaskFollower.observing(with: { status in task.withLock { $0 = status } }, order)
     }
 
     /// Shows the progress that the task of a request reports.
