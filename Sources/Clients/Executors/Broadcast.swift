@@ -13,17 +13,19 @@ public final class Broadcast: Sendable {
 
     /// Evaluates a condition now and after each signal. The condition runs on the caller's actor.
     ///
+    /// - Parameter timeout: nil only for work that runs until it ends or is canceled.
     /// - Returns: Whether the condition became true. False after the timeout, or if the task was canceled.
     @discardableResult
     public nonisolated(nonsending) func wait<Failure>(
-        within timeout: Duration, until condition: nonisolated(nonsending) () async throws(Failure) -> Bool
+        within timeout: Duration?, clock: any WaitClock = MonotonicClock(),
+        until condition: nonisolated(nonsending) () async throws(Failure) -> Bool
     ) async throws(Failure) -> Bool {
         let signals = Inbox<Void>(keepsLast: true)
         waiters.withLock { $0.append(signals) }
         defer { waiters.withLock { $0.removeAll { $0 === signals } } }
         if try await condition() { return true }
-        let timer = SharedTimer(at: .now + timeout) { signals.finish() }
-        defer { timer.cancel() }
+        let stopTimer = timeout.map { clock.startTimer(after: $0) { signals.finish() } }
+        defer { stopTimer?() }
         for await _ in signals where try await condition() { return true }
         return false
     }

@@ -1,5 +1,6 @@
 import ClusterModel
 import Dispatch
+import Executors
 import NodeContext
 import Synchronization
 

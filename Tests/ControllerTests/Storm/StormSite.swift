@@ -1,5 +1,6 @@
 import ClusterModel
 import ClusterRules
+import Executors
 import NodeContext
 import QEMU
 import Synchronization

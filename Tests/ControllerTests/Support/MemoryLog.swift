@@ -1,5 +1,6 @@
 import ClusterModel
 import ClusterRules
+import Executors
 import Foundation
 import Logging
 import Membership

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Executors
 import NodeContext
 
 /// Delays an automatic start until the VM's dependencies are ready.

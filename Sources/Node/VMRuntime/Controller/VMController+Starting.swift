@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Logging
 import MachineRules
 import MigrationRules

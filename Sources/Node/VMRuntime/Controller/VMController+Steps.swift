@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import DataPath
+import Executors
 import Foundation
 import Logging
 import MachineRules
