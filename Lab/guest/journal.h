@@ -1,4 +1,4 @@
-/* The journal's record, 512 bytes, integers big endian. Docs/testing.md describes it; `apus-lab-client journal` reads it.
+/* The journal's record, 512 bytes, integers big endian. Tests/README.md describes it; `apus-lab-client journal` reads it.
  *
  *   0  8  magic "APUSJRNL"
  *   8  4  version, 1

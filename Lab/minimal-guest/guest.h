@@ -1,4 +1,4 @@
-/* guest.h - the interfaces of the minimal guest, a 32-bit program without an operating system (Docs/testing.md).
+/* guest.h - the interfaces of the minimal guest, a 32-bit program without an operating system (Tests/README.md).
  *
  * The guest has one thread and runs with interrupts disabled. An interrupt only ends a halt. Code that has to wait calls
  * wait_for_event(), which also serves the network. */

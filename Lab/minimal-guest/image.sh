@@ -1,7 +1,7 @@
 #!/bin/bash
 # image.sh OUT [--size MiB] [OPTION...] - writes a raw disk image that boots the minimal guest with BIOS.
 #
-# The only option of the guest is apus.journal (Docs/testing.md). The default size is 64 MiB, and the minimum is 19 MiB.
+# The only option of the guest is apus.journal (Tests/README.md). The default size is 64 MiB, and the minimum is 19 MiB.
 #
 #   0       boot sector, with the checksum of the payload
 #   1 MiB   journal area, 16 MiB of zeros, as in Lab/guest/image.sh

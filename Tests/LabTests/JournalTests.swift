@@ -2,7 +2,7 @@ import Foundation
 import Lab
 import Testing
 
-/// What the journal reader must notice. The rings are made here, by the description in `Docs/testing.md`; the guest's own are read in `GuestTests`.
+/// What the journal reader must notice. The rings follow the description in `Tests/README.md`. `GuestTests` reads those of a guest.
 struct JournalTests {
     struct Case: Sendable, CustomTestStringConvertible {
         var name: String

@@ -42,7 +42,7 @@ struct AdmissionTests {
 
     @Test("The tables in the manual match the rule")
     func manual() throws {
-        let page = Checkout.url("Docs/operations.md")
+        let page = Checkout.url("Docs/tasks.md")
         let text = try String(contentsOf: page, encoding: .utf8)
         let start = try #require(text.range(of: "<!-- admission tables -->\n")).upperBound
         let end = try #require(text.range(of: "<!-- end of admission tables -->")).lowerBound
@@ -50,7 +50,7 @@ struct AdmissionTests {
         if ProcessInfo.processInfo.environment["APUS_WRITE_DOCS"] != nil {
             try text.replacingCharacters(in: start..<end, with: tables).write(to: page, atomically: true, encoding: .utf8)
         } else {
-            #expect(text[start..<end] == tables, "operations.md is out of date: run this test with APUS_WRITE_DOCS=1.")
+            #expect(text[start..<end] == tables, "tasks.md is out of date: run this test with APUS_WRITE_DOCS=1.")
         }
     }
 

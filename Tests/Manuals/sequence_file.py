@@ -1,4 +1,4 @@
-"""Reads the files in Sequences/. Docs/testing.md describes their format."""
+"""Reads the files in Sequences/. Tests/README.md describes their format."""
 
 import re
 from dataclasses import dataclass, field

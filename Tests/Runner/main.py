@@ -1,4 +1,4 @@
-"""Builds and runs the tests. The make targets call this program through Lab/test.sh. Docs/testing.md describes it."""
+"""Builds and runs the tests. The make targets call this program through Lab/test.sh. Tests/README.md describes it."""
 
 import argparse
 import os

@@ -8,7 +8,7 @@ import Testing
 
 @testable import ClusterTesting
 
-/// The setup of Docs/two-servers.md: two single servers with local volumes, paired as sites.
+/// The setup of Docs/single-server.md: two single servers with local volumes, paired as sites.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct TwoServerTests {
     @Test(

@@ -10,7 +10,7 @@ struct DocumentationTests {
     private let text: String
     init() throws {
         let docs = Checkout.url("Docs")
-        let pages = ["validation.md", "validation-tests.md", "validation-windows.md"]
+        let pages = ["validation.md", "validation-tests.md"]
         text = try pages.map { try String(contentsOf: docs.appendingPathComponent($0), encoding: .utf8) }.joined(separator: "\n")
     }
 

@@ -8,7 +8,7 @@ extension Manifest {
     /// Limits the length of an error message.
     private static let maximumProblems = 100
 
-    /// Reads configuration files. `Docs/apply.md` describes their format.
+    /// Reads configuration files. `Docs/automation.md` describes their format.
     ///
     /// - Parameters:
     ///   - files: Each contains one or more YAML documents.

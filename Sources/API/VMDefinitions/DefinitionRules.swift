@@ -2,7 +2,7 @@ public import ClusterModel
 
 /// What a definition must keep to, whatever way it came: a file, the HTTP interface, an import.
 ///
-/// The limits are those that the machine is built for (`Docs/machine-definition.md`): each disk and adapter has a PCI
+/// The limits are those that the machine is built for (`Docs/vm-definitions.md`): each disk and adapter has a PCI
 /// address of its own, kept free for it, and each name must fit where it will be written.
 public enum DefinitionRules {
     /// 16 MiB lets a firmware start. 4 TiB fit into 43 address bits (``VMDefinition/addressBits``), which every host of that size has.

@@ -2,7 +2,7 @@ public import ClusterModel
 public import Foundation
 import Yams
 
-/// The text form of a machine definition: YAML, and so also JSON. `Docs/machine-definition.md` describes it field by field.
+/// The text form of a machine definition: YAML, and so also JSON. `Docs/vm-definitions.md` describes it field by field.
 public enum VMDefinitionFile {
     /// Far more than the largest sensible definition, and little enough that no construction in it costs noticeable work.
     public static let maximumByteCount = 65_536

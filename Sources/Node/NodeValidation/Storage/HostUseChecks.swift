@@ -44,7 +44,7 @@ enum HostUseTests: TestFamily {
         }
         if use.isSeenByLVM == true {
             problems.append("LVM on \(node) scans \(disk.name) and would treat the logical volumes of a guest as its own.")
-            cures.append("Exclude the disk with global_filter in /etc/lvm/lvm.conf, as described in Docs/install.md.")
+            cures.append("Exclude the disk with global_filter in /etc/lvm/lvm.conf. See install.md: Hide guest disks from the host.")
         }
         guard problems.isEmpty else { return .warning(place, problems.joined(separator: " "), cure: cures.joined(separator: " ")) }
         return .pass(place, "\(node) does not scan or use the content of \(disk.name).")

@@ -26,7 +26,7 @@ public enum StorageCatalogue {
     public static let hostUse = ValidationTest(
         .storage, "host-use", "Host use of shared disks",
         proves: "No host uses LVM volumes, RAID arrays or partitions that guests created on the shared disks.",
-        cure: "Exclude the disk from the host's storage tools. See Docs/install.md.")
+        cure: "Exclude the disk from the host's storage tools. See install.md: Hide guest disks from the host.")
     public static let space = ValidationTest(
         .storage, "space", "Free space on volumes", proves: "The shared disks have free space, and no volume is nearly full.",
         cure: "Enlarge the LUN, add a volume, or move VM disks to another volume.")
@@ -127,13 +127,13 @@ public enum StorageCatalogue {
     public static let cephAccess = ValidationTest(
         .storage, "ceph-access", "Ceph: access",
         proves: "Each node has the Ceph libraries, can open each image, and has the permission to fence.",
-        cure: "Check the libraries, the user and the image. See Docs/ceph.md.")
+        cure: "Check the libraries, the user and the image. See ceph.md: Requirements.")
     public static let cephPool = ValidationTest(
         .storage, "ceph-pool", "Ceph: pool", proves: "Each Ceph pool is healthy, has free space and keeps enough replicas.",
         cure: "Run `ceph health detail`.")
     public static let cephTimeouts = ValidationTest(
         .storage, "ceph-timeouts", "Ceph: timeouts", proves: "Ceph is configured to detect a failed host within seconds.",
-        cure: "Set the timeouts that Docs/ceph.md recommends.")
+        cure: "Set shorter timeouts. See ceph.md: Tune the timeouts.")
     public static let cephFencing = ValidationTest(
         .storage, "ceph-fencing", "Ceph: fencing",
         proves: "No write from a Ceph client reaches a temporary image after the client is fenced.",

@@ -22,7 +22,7 @@ struct GuestShape: Sendable {
     /// The time between two requests of the client. At 2 ms, an emulated Linux guest falls behind.
     var probeMilliseconds: Int { echoKernel == nil ? 10 : 2 }
 
-    /// Words for the guest on its kernel's command line (Docs/testing.md).
+    /// Words for the guest on its kernel's command line (Tests/README.md).
     var options: [String] {
         (dirty.map { ["apus.dirty=\($0.megabytes):\($0.perSecond)"] } ?? []) + (servesLoad ? ["apus.load=/dev/vda"] : []) + diskWorkloads
     }
