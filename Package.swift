@@ -106,26 +106,26 @@ let package = Package(
         library("Clients/Executors"),
         library("Clients/Processes", [subprocess, systemPackage]),
         library("Clients/Corosync", ["CCorosync", "ClusterModel", "DurableFiles", "Executors", "Processes"]),
-        library("Clients/QMP", ["UnixSockets", logging, nioCore, nioPosix]),
+        library("Clients/QMP", ["Executors", "UnixSockets", logging, nioCore, nioPosix]),
         library("Clients/QEMU", ["CProcess", "ClusterModel", "Executors", "Processes", "QMP", "UnixSockets"]),
         library("Clients/SCSI"),
         library("Clients/ISCSI", ["CISCSI", "SCSI"]),
-        library("Clients/Ceph", ["CCeph", "ClusterModel", "EmulatedDisks", "ReservationRules", "SCSI"]),
-        library("Clients/KernelDisks", ["CBlockDevice", "Processes", "SCSI"]),
-        library("Clients/EmulatedDisks", ["CLocalDisk", "ClusterModel", "DurableFiles", "SCSI"]),
+        library("Clients/Ceph", ["CCeph", "ClusterModel", "EmulatedDisks", "Executors", "ReservationRules", "SCSI"]),
+        library("Clients/KernelDisks", ["CBlockDevice", "Executors", "Processes", "SCSI"]),
+        library("Clients/EmulatedDisks", ["CLocalDisk", "ClusterModel", "DurableFiles", "Executors", "SCSI"]),
         library("Clients/FenceAgents", ["ClusterModel", "Processes"]),
         // What is told outside of the cluster: webhooks and mail.
         library(
             "Clients/Notifications",
             [
-                "ClusterModel", "Processes", crypto, nioCore, nioHTTP1, nioPosix, nioSSL,
+                "ClusterModel", "Executors", "Processes", crypto, nioCore, nioHTTP1, nioPosix, nioSSL,
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
             ]),
         // People who have signed in at somebody else's.
         library(
             "Clients/OpenIDConnect",
             [
-                "ClusterModel", crypto, cryptoExtras, nioCore, nioFoundation, nioHTTP1,
+                "ClusterModel", "Executors", crypto, cryptoExtras, nioCore, nioFoundation, nioHTTP1,
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
             ]),
         library("Clients/NBD"),
@@ -143,14 +143,14 @@ let package = Package(
         // Backups: repositories of restic, and disks as files that it copies.
         library("Clients/Restic", ["ClusterModel", "DiskImages", "Executors", "NBDClient", "Processes", crypto, systemPackage]),
         // Whether the host takes a user's password for right.
-        library("Clients/PAM", ["CPAM"]),
+        library("Clients/PAM", ["CPAM", "Executors"]),
         // The host's watchdog, and the quorum and leases by which it is fed.
         library("Clients/Watchdog", ["Corosync"]),
         // What the node service and apus-diskd say to each other.
         library("Clients/DataPath", ["ClusterModel", "DurableFiles", "Executors", "SCSI", "UnixSockets"]),
         library("Clients/SharedDisks", ["ClusterModel", "CZlib", "DurableFiles", "Executors", "SCSI", crypto]),
         library("Clients/ClusterStore", ["ClusterModel", "DurableFiles", "Executors", grdb]),
-        library("Clients/SwitchoverFrames", ["CPacketSocket"]),
+        library("Clients/SwitchoverFrames", ["CPacketSocket", "Executors"]),
         library(
             "Clients/NodeIdentity",
             [
