@@ -26,9 +26,9 @@ extension ClusterMember {
                 settleIn()
                 if leader == settings.node {
                     let command = witnessWatch.due(
-                        configuration, isWritten: votersPresent.witness, reason: standing.witnessProblem, now: MonotonicClock.now)
+                        configuration, isWritten: votersPresent.witness, reason: standing.witnessProblem, now: MonotonicClock().now)
                     if let command { commands.insert(command, at: 0) }
-                    if let command = additionWatch.due(configuration, ring: standing.ring, now: MonotonicClock.now) {
+                    if let command = additionWatch.due(configuration, ring: standing.ring, now: MonotonicClock().now) {
                         commands.append(command)
                     }
                 } else {

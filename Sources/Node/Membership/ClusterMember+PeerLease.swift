@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Corosync
+import Executors
 
 /// Grants and receives ``PeerLease``s.
 extension ClusterMember {
@@ -10,11 +11,11 @@ extension ClusterMember {
     /// - Returns: false if the sender is no longer a member of this ring, or would count the grant with outdated votes.
     func grantLease(_ request: PeerLeaseRequest) -> Bool {
         request.votesVersion >= votesVersion
-            && peerLease.grant(to: request.node, ring: standing.ring, in: configuration, at: MonotonicClock.now)
+            && peerLease.grant(to: request.node, ring: standing.ring, in: configuration, at: MonotonicClock().now)
     }
 
     func renewLease(by node: NodeID, _ send: @Sendable (PeerLeaseRequest) async throws -> Void) async throws {
-        let requestedAt = MonotonicClock.now
+        let requestedAt = MonotonicClock().now
         if node != settings.node { try await send(PeerLeaseRequest(node: settings.node, votesVersion: votesVersion)) }
         peerLease.renew(by: node, requestedAt: requestedAt)
         publishPeerLease(until: peerLease.end(tables: voteTables))
@@ -22,7 +23,7 @@ extension ClusterMember {
 
     /// Holds back this node's messages until the ring is decided and no node outside it has a lease from this node.
     func updateMessageHold() {
-        holdsMessages = !standing.isRingDecided || peerLease.blocks(ring: standing.ring, in: configuration, at: MonotonicClock.now)
+        holdsMessages = !standing.isRingDecided || peerLease.blocks(ring: standing.ring, in: configuration, at: MonotonicClock().now)
         group?.assumeIsolated { [holdsMessages] in $0.hold(holdsMessages) }
     }
 }

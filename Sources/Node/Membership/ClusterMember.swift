@@ -15,6 +15,7 @@ public actor ClusterMember {
     public nonisolated let settings: MemberSettings
     nonisolated let logger: Logger
     nonisolated let delegate: any MemberDelegate
+    private let changes: Broadcast
     let store: ConfigurationStore
     // Every change of the configuration passes here several times, on every node: none of them waits for one of Swift's shared threads.
     nonisolated let executor = ThreadExecutor(label: "apus-member")
@@ -102,19 +103,22 @@ public actor ClusterMember {
 
     /// Opens this node's replica.
     ///
-    /// - Parameter seed: What a new member begins with; used only if the database has never held anything.
+    /// - Parameters:
+    ///   - seed: What a new member begins with; used only if the database has never held anything.
+    ///   - changes: Signaled after each change of ``now``.
     /// - Throws: ``StoreError`` when the database cannot be used; ``StoreError/damaged(path:reason:)`` is dealt with here: it is put aside, and
     ///   the replica catches up from the others without being counted until then.
     public init(
-        settings: MemberSettings, seed: ReplicaImage?, delegate: any MemberDelegate, logger: Logger
+        settings: MemberSettings, seed: ReplicaImage?, delegate: any MemberDelegate, changes: Broadcast = Broadcast(), logger: Logger
     ) async throws {
         self.settings = settings
         self.delegate = delegate
+        self.changes = changes
         self.logger = logger
         view = Mutex(View())
         let hasBooted = settings.bootMark.map { !FileManager.default.fileExists(atPath: $0) } ?? false
         isNewcomer = hasBooted
-        peerLease = PeerLease(restartedAt: hasBooted ? nil : MonotonicClock.now)
+        peerLease = PeerLease(restartedAt: hasBooted ? nil : MonotonicClock().now)
         let opened = try await Self.open(settings, seed: seed, logger)
         store = opened.store
         notes = opened.notes
@@ -193,7 +197,7 @@ public actor ClusterMember {
         // Also when this service was stopped itself, and is read before it noticed.
         let standing = now.standing
         if standing.isRingDecided, !standing.members.isEmpty, ContinuousClock.now > now.provenUntil { now.standing.isCorosyncSilent = true }
-        now.standing.hasPeerLease = now.peerLeaseEnd.map { MonotonicClock.now < $0 } ?? false
+        now.standing.hasPeerLease = now.peerLeaseEnd.map { MonotonicClock().now < $0 } ?? false
         return now
     }
 
@@ -206,7 +210,7 @@ public actor ClusterMember {
         noteNews()
         standing.hasQuorum = RingQuorum.holds(votequorum: standing.isQuorate, ring: standing.ring, tables: log.tables)
         if standing.isRingDecided {
-            quorumOutage.note(hasQuorum: standing.hasQuorum, at: MonotonicClock.now, minimum: configuration.tokenTimeout)
+            quorumOutage.note(hasQuorum: standing.hasQuorum, at: MonotonicClock().now, minimum: configuration.tokenTimeout)
         }
         let standing = standing
         let state = view.withLock {
@@ -214,6 +218,7 @@ public actor ClusterMember {
             return $0.state
         }
         delegate.standingChanged(standing, state)
+        changes.signal()
     }
 
     // MARK: Changing
@@ -311,7 +316,7 @@ public actor ClusterMember {
     /// Tells the log, and does what it wants. There is no suspension in here: nothing comes between an event and its effects.
     func feed(_ event: ClusterRules.ReplicationInput) {
         if case .delivered(let sender, _) = event, case .open(_, sender.node, _) = standing.log.phase { beats.leaderHeardAt = .now }
-        let effects = log.handle(event, at: MonotonicClock.now)
+        let effects = log.handle(event, at: MonotonicClock().now)
         for effect in effects { perform(effect) }
         for case .persist(let changes, _) in effects { readAhead(changes) }
     }

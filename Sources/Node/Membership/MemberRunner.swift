@@ -2,17 +2,19 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Corosync
+import Executors
 import Foundation
 import Logging
 
 /// Runs Corosync and a ``ClusterMember`` on it, as the cluster folder says.
-public actor MemberRunner {
+public actor MemberRunner: ConfigurationSource {
     private let folder: ClusterFolder
     private let runtimeFolder: String?
     private let corosync: CorosyncLifecycle
     private let delegate: any MemberDelegate
     private let logger: Logger
-    private var member: ClusterMember?
+    private nonisolated let changes = Broadcast()
+    private var member: ClusterMember? { didSet { changes.signal() } }
     private var running: Task<Void, Never>?
     private var starting: Task<Void, any Error>?
 
@@ -52,7 +54,7 @@ public actor MemberRunner {
             let settings = MemberSettings(
                 cluster: record.clusterID, node: record.nodeID, name: record.node, storeFolder: folder.store,
                 bootMark: runtimeFolder.map { $0 + "/member-since-boot" })
-            let member = try await ClusterMember(settings: settings, seed: seed, delegate: delegate, logger: logger)
+            let member = try await ClusterMember(settings: settings, seed: seed, delegate: delegate, changes: changes, logger: logger)
             if seed != nil { try folder.spendInitialImage() }
             self.member = member
             running = Task { await member.run() }
@@ -61,6 +63,7 @@ public actor MemberRunner {
 
     /// What the engine knows; nil while it does not run.
     public var view: ClusterMember.View? { member?.now }
+    package nonisolated var viewChanges: Broadcast? { changes }
 
     /// Grants a ``PeerLease`` to another node.
     public func grantLease(_ request: PeerLeaseRequest) async throws(APIError) {

@@ -48,7 +48,7 @@ extension OwnershipLog {
 }
 
 /// What a node knows of all machines, and orders for them: ``ReplicatedOwnership`` in a cluster, ``DiskOwnership`` with a fixed list of nodes.
-package protocol MachineRegistry: OwnershipLog, OwnershipMode {
+package protocol MachineRegistry: OwnershipLog, OwnershipMode, ConfigurationSource {
     /// Whether machines may run only in a partition with quorum.
     var needsQuorum: Bool { get }
     /// The replicated configuration as this node knows it; nil where there is none, and while the engine does not run.
@@ -94,16 +94,16 @@ package protocol MachineRegistry: OwnershipLog, OwnershipMode {
 }
 
 extension MachineRegistry {
+    package var viewChanges: Broadcast? { nil }
+
     /// The configuration in ``view``.
     package var state: ClusterState? { get async { await view?.state } }
 
     /// Returns the configuration. It waits for a cluster engine that is starting.
     package func loadedState(on node: NodeName) async throws(APIError) -> ClusterState {
-        let end = ContinuousClock.now + .seconds(30)
-        repeat {
-            try requireCluster()
-            if let state = await state, state.identity != nil { return state }
-        } while await pause(for: .milliseconds(100)) && ContinuousClock.now < end
+        try requireCluster()
+        if let state = await waitForState(within: .seconds(30), where: { $0.identity != nil }) { return state }
+        try requireCluster()
         throw APIError(.unreachable, "The cluster configuration is not available on \(node). See: apus cluster status", node: node)
     }
 
@@ -147,10 +147,11 @@ extension MachineRegistry {
     /// - Returns: The leases that remain.
     @discardableResult
     package func awaitRelease(of leases: [ExtentLease], within timeout: Duration = .seconds(5)) async -> [ExtentLease] {
-        let end = ContinuousClock.now + timeout
+        guard !leases.isEmpty else { return [] }
         var remaining = leases
-        while !remaining.isEmpty, ContinuousClock.now < end, await pause(for: .milliseconds(20)) {
-            if let state = await state { remaining = remaining.filter((state.leases ?? []).contains) }
+        await waitForState(within: timeout) { state in
+            remaining = remaining.filter((state.leases ?? []).contains)
+            return remaining.isEmpty
         }
         return remaining
     }

@@ -108,9 +108,8 @@ extension MembershipService {
         var seen: UInt64?
         while true {
             // Each step of a drain records an event. A failback can also end without one, for example when its VM is stopped.
-            _ = try await context.delegate.wait(within: .seconds(1)) { [seen] in
-                await context.engine.configuration().map { $0.lastEventID != seen } ?? false
-            }
+            await context.engine.waitForState(within: .seconds(1)) { $0.lastEventID != seen }
+            try Task.checkCancellation()
             guard let state = await context.engine.configuration() else { continue }
             seen = state.lastEventID
             for event in state.history where event.id > last {

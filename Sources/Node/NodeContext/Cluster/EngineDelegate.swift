@@ -36,7 +36,6 @@ package final class EngineDelegate: MemberDelegate {
         var votes = VoteTable(version: 0, nodes: [:], witness: 0)
     }
     private let known = Mutex(Known())
-    private let changes = Broadcast()
     /// Signaled when the partition, the nodes or the VMs have changed. The failover coordinator reads it.
     package let placementChanges = Inbox<Void>(keepsLast: true)
 
@@ -55,7 +54,6 @@ package final class EngineDelegate: MemberDelegate {
     /// Called for each change of the configuration: each is told only what concerns it.
     package func standingChanged(_ standing: MembershipStanding, _ state: ClusterState) {
         admission.follow(state, isCurrent: standing.isCurrent)
-        changes.signal()
         known.withLock { known in
             known.votes = state.votes
             let partition = PartitionFacts(standing)
@@ -70,15 +68,6 @@ package final class EngineDelegate: MemberDelegate {
             if haveOthers || isOtherPartition || known.nodes != state.nodes { placementChanges.put(()) }
             (known.nodes, known.machines) = (state.nodes, state.machines)
         }
-    }
-
-    /// Evaluates a condition now and after each change of the configuration or the partition.
-    ///
-    /// - Returns: Whether it became true before the timeout.
-    package func wait(within timeout: Duration, until condition: @Sendable () async throws -> Bool) async throws -> Bool {
-        if try await changes.wait(within: timeout, until: { try await condition() }) { return true }
-        try Task.checkCancellation()
-        return false
     }
 
     package func openWitness(_ witness: Witness, cluster: UUID) async throws -> WitnessPort? {

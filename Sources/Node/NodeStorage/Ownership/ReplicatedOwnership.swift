@@ -39,6 +39,7 @@ package struct ReplicatedOwnership: MachineRegistry {
     private var engine: MemberRunner { context.engine }
     package var needsQuorum: Bool { true }
     package var view: ClusterMember.View? { get async { await engine.view } }
+    package var viewChanges: Broadcast? { engine.viewChanges }
     package var nodeID: NodeID? { context.member?.nodeID }
     package func requireCluster() throws(APIError) { try context.requireCluster() }
     package func order(_ command: ClusterCommand) async -> OrderOutcome { await engine.order(command, requestedBy: nil) }
@@ -97,7 +98,8 @@ package struct ReplicatedOwnership: MachineRegistry {
     }
 
     private func awaitEpoch(_ epoch: UInt64, of machine: VirtualMachine) async throws {
-        if try await context.delegate.wait(within: Self.skew, until: { try await record(of: machine).epoch >= epoch }) { return }
+        if try await wait(within: Self.skew, until: { try await record(of: machine).epoch >= epoch }) { return }
+        try Task.checkCancellation()
         // Not a refusal: the source repeats its request.
         throw APIError(
             .unreachable, "The cluster configuration on \(node) does not list that node as the owner of \(machine.name) yet.", node: node)
