@@ -30,6 +30,30 @@ struct WaitingTests {
         #expect(await poll(within: nil, every: hour, clock: clock, for: { clock.now > hour * 9 ? "found" : nil }) == "found")
     }
 
+    @Test("A poll reads its interval after each attempt")
+    func backoff() async {
+        var (times, delay) = ([Duration](), Duration.seconds(1))
+        await poll(within: .seconds(9), every: delay, clock: clock) {
+            times.append(clock.now)
+            delay *= 2
+            return false
+        }
+        #expect(times == [0, 2, 6, 9].map { .seconds($0) })
+    }
+
+    @Test("The first result or error ends a race, unless the rival has no result")
+    func races() async throws {
+        #expect(await race({ 1 }, against: { await pause(for: hour) ? 2 : 3 }) == 1)
+        #expect(await race({ await pause(for: .milliseconds(10)) }, against: { nil }))
+        await #expect(throws: Failure.late) { try await race({ await waitForCancellation() }, against: { throw Failure.late }) }
+    }
+
+    @Test("A timeout without an error returns nil", arguments: [true, false])
+    func optionalResult(startsInline: Bool) async {
+        #expect(await withTimeout(hour, startsInline: startsInline) { 1 } == 1)
+        #expect(await withTimeout(.milliseconds(1), startsInline: startsInline) { await pause(for: hour) } == nil)
+    }
+
     @Test("A wait reports a timeout and a cancellation as different errors")
     func errors() async {
         await #expect(throws: Failure.late) { try await poll(within: hour, every: hour, clock: clock, else: Failure.late) { false } }

@@ -1,19 +1,25 @@
+import Glibc
+
 /// Reads a value now, after each interval, and once more at the deadline, until it is not nil. The closure runs on the caller's actor.
 ///
 /// Use ``Broadcast`` instead if the owner of the state can signal its changes.
 ///
-/// - Parameter limit: nil only for work that runs until it ends or is canceled.
+/// - Parameters:
+///   - limit: nil only for work that runs until it ends or is canceled.
+///   - interval: Evaluated after each attempt, so it can grow.
 /// - Returns: nil after the deadline, or if the task was canceled.
 @_disfavoredOverload
 public nonisolated(nonsending) func poll<Value, Failure>(
-    within limit: Duration?, every interval: Duration, clock: any WaitClock = MonotonicClock(),
+    within limit: Duration?, every interval: @autoclosure () -> Duration, clock: any WaitClock = MonotonicClock(),
     for value: nonisolated(nonsending) () async throws(Failure) -> Value?
 ) async throws(Failure) -> Value? {
     let deadline = limit.map { clock.now + $0 }
     while true {
         if let value = try await value() { return value }
-        let delay = deadline.map { min(interval, $0 - clock.now) } ?? interval
-        guard delay > .zero, await clock.sleep(for: delay) else { return nil }
+        let remaining = deadline.map { $0 - clock.now }
+        if let remaining, remaining <= .zero { return nil }
+        let delay = interval()
+        guard await clock.sleep(for: min(delay, remaining ?? delay)) else { return nil }
     }
 }
 
@@ -22,11 +28,11 @@ public nonisolated(nonsending) func poll<Value, Failure>(
 /// - Returns: Whether it became true. False after the deadline, or if the task was canceled.
 @discardableResult
 public nonisolated(nonsending) func poll<Failure>(
-    within limit: Duration?, every interval: Duration, clock: any WaitClock = MonotonicClock(),
+    within limit: Duration?, every interval: @autoclosure () -> Duration, clock: any WaitClock = MonotonicClock(),
     until condition: nonisolated(nonsending) () async throws(Failure) -> Bool
 ) async throws(Failure) -> Bool {
     try await poll(
-        within: limit, every: interval, clock: clock, for: { () async throws(Failure) -> Bool? in try await condition() ? true : nil })
+        within: limit, every: interval(), clock: clock, for: { () async throws(Failure) -> Bool? in try await condition() ? true : nil })
         ?? false
 }
 
@@ -55,15 +61,28 @@ public nonisolated(nonsending) func poll(
     throw timeout()
 }
 
+/// Polls on a thread that may block, such as that of ``runBlocking(within:clock:_:)``. It tries at least once, and never after the deadline.
+///
+/// - Returns: nil after the deadline.
+public func pollBlocking<Value, Failure>(
+    until deadline: ContinuousClock.Instant, every interval: Duration, for value: () throws(Failure) -> Value?
+) throws(Failure) -> Value? {
+    repeat {
+        if let value = try value() { return value }
+        usleep(UInt32(clamping: Int(interval / .microseconds(1))))
+    } while .now < deadline
+    return nil
+}
+
 /// Repeats an operation while it fails with a transient error.
 ///
 /// - Throws: The first error that is not transient. After the deadline or a cancellation, the last error.
 public nonisolated(nonsending) func retry<Value, Failure>(
-    within limit: Duration?, every interval: Duration, clock: any WaitClock = MonotonicClock(),
+    within limit: Duration?, every interval: @autoclosure () -> Duration, clock: any WaitClock = MonotonicClock(),
     _ operation: nonisolated(nonsending) () async throws(Failure) -> Value, if isTransient: (Failure) -> Bool = { _ in true }
 ) async throws(Failure) -> Value {
     var last: Result<Value, Failure>!
-    await poll(within: limit, every: interval, clock: clock) { () async -> Bool in
+    await poll(within: limit, every: interval(), clock: clock) { () async -> Bool in
         last = await Result(of: operation)
         if case .failure(let error) = last { return !isTransient(error) }
         return true
@@ -75,15 +94,20 @@ public nonisolated(nonsending) func retry<Value, Failure>(
 ///
 /// Intervals of a quarter of a second or more are rounded to a tick that all tasks share, so that the process wakes up once for all of them.
 ///
-/// - Parameter startsNow: Whether the first round begins at once, or after one interval.
-public func ticks(every interval: Duration, startsNow: Bool = false, clock: any WaitClock = MonotonicClock()) -> Ticks {
-    Ticks(interval: interval, clock: clock, isDue: startsNow)
+/// - Parameters:
+///   - startsNow: Whether the first round begins at once, or after one interval.
+///   - isExact: Disables the rounding.
+public func ticks(
+    every interval: Duration, startsNow: Bool = false, isExact: Bool = false, clock: any WaitClock = MonotonicClock()
+) -> Ticks {
+    Ticks(interval: interval, isExact: isExact || interval < .milliseconds(250), clock: clock, isDue: startsNow)
 }
 
-/// The sequence that ``ticks(every:startsNow:clock:)`` returns.
+/// The sequence that ``ticks(every:startsNow:isExact:clock:)`` returns.
 public struct Ticks: AsyncSequence, AsyncIteratorProtocol, Sendable {
     public typealias Failure = Never
     fileprivate let interval: Duration
+    fileprivate let isExact: Bool
     fileprivate let clock: any WaitClock
     fileprivate var isDue: Bool
 
@@ -94,7 +118,7 @@ public struct Ticks: AsyncSequence, AsyncIteratorProtocol, Sendable {
             isDue = false
             return ()
         }
-        let hasSlept = interval < .milliseconds(250) ? await clock.sleep(for: interval) : await clock.sleep(about: interval)
+        let hasSlept = isExact ? await clock.sleep(for: interval) : await clock.sleep(about: interval)
         return hasSlept ? () : nil
     }
 

@@ -19,21 +19,35 @@ public nonisolated(nonsending) func firstResult<Value: Sendable>(
 
 /// Runs an operation in a child task. After the timeout, it cancels the operation and waits for it to end.
 ///
-/// - Throws: `timeout`, or the operation's error. If the caller is canceled, the operation decides the result.
+/// - Parameter startsInline: Runs the operation on the caller's thread until it first suspends, which saves a wakeup if it never does.
+/// - Returns: nil after the timeout. If the caller is canceled, the operation decides the result.
+public nonisolated(nonsending) func withTimeout<Value: Sendable, Failure>(
+    _ limit: Duration, clock: any WaitClock = MonotonicClock(), startsInline: Bool = false,
+    _ operation: @escaping @Sendable () async throws(Failure) -> Value
+) async throws(Failure) -> Value? {
+    let result: Result<Value, Failure>? = await withTaskGroup(of: Result<Value, Failure>.self) { group in
+        defer { group.cancelAll() }
+        let end: Void? = await firstResult(within: limit, clock: clock) { finish in
+            let child: @Sendable () async -> Result<Value, Failure> = {
+                defer { finish(()) }
+                do throws(Failure) { return .success(try await operation()) } catch { return .failure(error) }
+            }
+            if startsInline { group.addImmediateTask(operation: child) } else { group.addTask(operation: child) }
+        }
+        return end != nil || Task.isCancelled ? await group.next() : nil
+    }
+    return try result?.get()
+}
+
+/// Runs an operation in a child task, and treats a timeout as an error.
+///
+/// - Throws: `timeout`, or the operation's error.
 public nonisolated(nonsending) func withTimeout<Value: Sendable>(
     _ limit: Duration, clock: any WaitClock = MonotonicClock(), else timeout: @autoclosure () -> any Error,
     _ operation: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {
-    try await withThrowingTaskGroup(of: Value.self) { group in
-        let end: Void? = await firstResult(within: limit, clock: clock) { finish in
-            group.addTask {
-                defer { finish(()) }
-                return try await operation()
-            }
-        }
-        guard end != nil || Task.isCancelled, let value = try await group.next() else { throw timeout() }
-        return value
-    }
+    guard let value = try await withTimeout(limit, clock: clock, operation) else { throw timeout() }
+    return value
 }
 
 /// Runs a blocking call on a thread of its own. The call continues after a timeout or a cancellation, because nothing can interrupt it.
