@@ -224,8 +224,8 @@ let package = Package(
         library(
             "Node/NodeHost",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "Heartbeat", "KernelDisks", "Membership",
-                "NodeClient", "NodeContext", "Processes", "QEMU", "Watchdog", logging, nioCore, nioPosix,
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "Heartbeat", "KernelDisks", "MachineRules",
+                "Membership", "NodeClient", "NodeContext", "Processes", "QEMU", "Watchdog", logging, nioCore, nioPosix,
             ]),
         library(
             "Node/NodeStorage",
@@ -243,30 +243,28 @@ let package = Package(
         library(
             "Node/VMProcess",
             [
-                "ByteStreams", "ClusterAPI", "ClusterModel", "DiskImages", "Executors", "MachineRules", "MigrationRules", "NodeContext",
-                "NBDClient", "NodeHost", "QEMU", "QMP", "SwitchoverFrames", logging,
+                "ByteStreams", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "Executors", "MachineRules",
+                "MigrationRules", "NBDClient", "NodeContext", "NodeHost", "QEMU", "QMP", "SwitchoverFrames", logging,
             ]),
         library(
             "Node/VMMigration",
             [
                 "ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "MachineRules", "MigrationRules", "NodeContext", "NodeHost",
-                "NodeIdentity", "QEMU", "QMP", "SwitchoverFrames", "VMProcess", logging,
+                "NodeIdentity", "NodeStorage", "QEMU", "QMP", "SwitchoverFrames", "VMProcess", logging,
             ]),
         library(
             "Node/VMRuntime",
             [
-                "Checksums", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles",
-                "Executors", "Heartbeat", "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext",
-                "NodeHost", "NodeStorage", "QEMU", "QMP", "Restic", "SCSI", "SharedDisks", "SwitchoverFrames", "VMDefinitions",
-                "VMMigration", "VMProcess", "Watchdog", logging,
+                "Checksums", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles", "Executors",
+                "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext", "NodeHost", "NodeStorage", "QEMU",
+                "QMP", "Restic", "SCSI", "SharedDisks", "SwitchoverFrames", "VMDefinitions", "VMMigration", "VMProcess", logging,
             ]),
         library(
             "Node/VMBackup",
             [
-                "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "EmulatedDisks", "Executors", "Membership",
-                "NodeClient", "NodeContext", "NodeHost", "NodeStorage", "Processes", "QEMU", "QMP", "Restic", "SharedDisks",
-                "VMDefinitions",
-                "VMProcess", "VMRuntime", logging,
+                "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "DurableFiles", "EmulatedDisks", "Executors",
+                "MachineRules", "Membership", "NBDClient", "NodeClient", "NodeContext", "NodeHost", "NodeStorage", "Processes", "QEMU",
+                "QMP", "Restic", "SharedDisks", "VMDefinitions", "VMMigration", "VMProcess", "VMRuntime", logging,
             ]),
         library(
             "Node/VMImporter",

@@ -18,7 +18,7 @@ extension VMControllerTests {
         let task = Task { () -> String? in
             defer { begun.finish() }
             do throws(APIError) {
-                try await vm.withOperationLock(for: .change, copyingAs: activity) { () async throws(APIError) in
+                try await vm.withOperationLock(for: .change, copyingAs: activity, while: "Copying") { _ in
                     begun.finish()
                     if vm.local != nil, !activity.isReadOnlyCopy {
                         await vm.yielding { await waitForCancellation() }

@@ -2,11 +2,11 @@ import ClusterRules
 import DiskImages
 import Foundation
 import Logging
+import NodeStorage
 import SeededRandom
 import Synchronization
 import Testing
 import VMBackup
-import VMRuntime
 
 @testable import VMReplication
 

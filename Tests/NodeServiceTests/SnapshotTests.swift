@@ -2,7 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Testing
-import VMRuntime
+import VMProcess
 
 @Suite("Snapshots of a machine, from what its disks keep")
 struct SnapshotTests {

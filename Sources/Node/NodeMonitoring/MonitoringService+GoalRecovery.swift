@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import DiskImages
 import Foundation
 import Membership
 import NodeContext
@@ -55,4 +56,9 @@ extension MonitoringService {
         case .member, .evicted, .presence, .paused, .resumed, .witness: return ()
         }
     }
+}
+
+extension MachineBackup {
+    /// Whether the definition has its final name, which it gets last.
+    fileprivate func isComplete() async throws -> Bool { try await FileCalls(about: definition).run { access(definition, F_OK) == 0 } }
 }

@@ -3,6 +3,7 @@ import ClusterModel
 import Foundation
 import Membership
 import NodeContext
+import NodeStorage
 import VMRuntime
 
 /// Determines the outcome of the tasks that were running when a node service stopped.
@@ -89,7 +90,7 @@ extension MonitoringService {
         let receipt = state.receipt(of: task.id)
         let subject = receipt?.subject ?? task.subject
         if task.isCall(of: Endpoints.addImage) {
-            guard let image = try await machines.images().first(where: { $0.name.rawValue == subject }) else { return () }
+            guard let image = try await machines.images.images().first(where: { $0.name.rawValue == subject }) else { return () }
             return image
         }
         let name = VMName(unchecked: subject)
@@ -100,7 +101,7 @@ extension MonitoringService {
             (result.description, result.memoryByteCount) = (details?.description, details?.memory?.byteCount)
             return result
         }
-        let endpoints = MachineService.routes.map(\.endpoint) + [Endpoints.restoreBackup.description]
+        let endpoints = MachineService.routes.map(\.endpoint) + [Endpoints.restoreBackup.description, Endpoints.restoreInPlace.description]
         guard endpoints.contains(where: { $0.description == task.operation && $0.reply == VMStatus.self }) else { return () }
         var status = try await machines.machine(name)
         // The owner might not have reconciled the VM yet.

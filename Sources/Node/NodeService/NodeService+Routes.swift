@@ -4,6 +4,7 @@ import ClusterModel
 import NodeContext
 import NodeHost
 import NodeMonitoring
+import NodeStorage
 import NodeUsers
 import SiteLink
 import VMBackup
@@ -19,6 +20,9 @@ extension NodeService {
             routes += Route.group(added, part)
         }
         add(MachineService.routes) { $0.machines }
+        add(ImageLibrary.routes) { $0.machines.images }
+        add(VolumeAllocator.routes) { $0.machines.allocator }
+        add(MachineBackupService.routes) { $0.machineBackups }
         add(VolumeService.routes) { $0.volumes }
         add(MonitoringService.routes) { $0.monitoring }
         add(HostPackages.routes) { $0.packages }

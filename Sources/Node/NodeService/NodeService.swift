@@ -30,6 +30,7 @@ public struct NodeService: Service {
     package let host: HostCapabilities
     package let networks: HostNetworks
     let machines: MachineService
+    let machineBackups: MachineBackupService
     let volumes: VolumeService
     private let volumeMonitor: VolumeMonitor
     let monitoring: MonitoringService
@@ -51,6 +52,7 @@ public struct NodeService: Service {
         let placement: PlacementService
         let protection: ProtectionMonitor
         let condition: ConditionMonitor
+        let heartbeat: HeartbeatSupervisor
         let failover: FailoverCoordinator
         let notifier: Notifier
         let imports: ImportService
@@ -94,8 +96,8 @@ public struct NodeService: Service {
         networks = HostNetworks(configuration: configuration, registry: registry, logger: logger)
         let siteState = SiteState()
         machines = try MachineService(
-            environment: environment, context: context, storage: storage, volumes: access, host: host, networks: networks,
-            secondSite: siteState)
+            environment: environment, storage: storage, volumes: access, host: host, networks: networks, secondSite: siteState)
+        machineBackups = MachineBackupService(machines: machines)
         volumes = VolumeService(environment: environment, storage: storage, access: access, machines: machines)
         volumeMonitor = VolumeMonitor(environment: environment, storage: storage)
 
@@ -117,6 +119,9 @@ public struct NodeService: Service {
                 notifications: NotificationService(environment: environment, context: context),
                 placement: PlacementService(environment: environment, machines: machines), protection: protection,
                 condition: ConditionMonitor(environment: environment, context: context, storage: storage, volumes: access, host: host),
+                heartbeat: HeartbeatSupervisor(
+                    environment: environment, context: context, heartbeat: machines.tools.heartbeat, machines: machines, storage: storage,
+                    volumes: access),
                 failover: FailoverCoordinator(
                     environment: environment, context: context, machines: machines, storage: storage, volumes: access,
                     followMigration: { [machines] in try await machines.followMigration($0) }),
@@ -151,6 +156,7 @@ public struct NodeService: Service {
             await Requester.$name.withValue(Requester.nobody) {
                 await withTaskGroup(of: Void.self) { group in
                     group.addTask { await machines.run() }
+                    group.addTask { await machineBackups.endInterruptedBackups() }
                     group.addTask { await networks.run() }
                     group.addTask { await storage.keepConnected() }
                     group.addTask { await (storage.dataPath as? KernelDiskPath)?.run() }
@@ -163,6 +169,7 @@ public struct NodeService: Service {
                     let balancer = LoadBalancer(log: context, machines: machines, logger: environment.logger) {
                         try await monitoring.loads()
                     }
+                    group.addTask { await cluster.heartbeat.run() }
                     group.addTask { await balancer.run() }
                     group.addTask { await cluster.membership.run() }
                     group.addTask { await cluster.users.run() }
@@ -186,3 +193,5 @@ public struct NodeService: Service {
         await environment.peers.close()
     }
 }
+
+extension MachineService: LocalGuests {}

@@ -5,7 +5,6 @@ import Foundation
 import NodeContext
 import NodeStorage
 import Restic
-import VMRuntime
 
 /// The work that ``BackupCoordinator`` schedules.
 protocol BackupJobs: Sendable {
@@ -21,7 +20,7 @@ protocol BackupJobs: Sendable {
 /// Performs the jobs on restic repositories.
 struct RepositoryJobs: BackupJobs, NodeComponent {
     let environment: NodeEnvironment
-    let machines: MachineService
+    let machines: MachineBackupService
     let catalog: BackupCatalog
     let verifier: BackupVerifier
     let checker: RepositoryChecker

@@ -39,7 +39,9 @@ package struct BackupService: ClusterComponent {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await verifier.clearAway() }
             group.addTask { await downloads.run() }
-            let jobs = RepositoryJobs(environment: environment, machines: machines, catalog: catalog, verifier: verifier, checker: checker)
+            let jobs = RepositoryJobs(
+                environment: environment, machines: MachineBackupService(machines: machines), catalog: catalog, verifier: verifier,
+                checker: checker)
             group.addTask { await BackupCoordinator(log: context, jobs: jobs, clock: SystemClock(), logger: logger).run() }
         }
     }

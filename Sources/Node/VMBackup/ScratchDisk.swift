@@ -1,6 +1,6 @@
 import DiskImages
 import Executors
-import VMRuntime
+import NodeStorage
 
 /// A temporary writable overlay on a read-only disk. It stores the written blocks in a spool.
 package actor ScratchDisk: ImageBytes {

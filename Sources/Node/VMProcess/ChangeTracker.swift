@@ -1,5 +1,7 @@
 import ClusterModel
+import DiskImages
 import Foundation
+import NBDClient
 import QEMU
 import QMP
 
@@ -161,6 +163,20 @@ package struct ChangeTracker: Sendable {
             }
         }
         return kept
+    }
+
+    /// Reads the ranges that a bitmap of a stopped guest has recorded.
+    package func changes(in bitmap: Bitmap) async throws -> [Range<UInt64>] {
+        guard bitmap.dirtyBytes > 0 else { return [] }
+        let id = UUID()
+        return try await local.endingExport(id) {
+            try await local.beginExport(id, bitmaps: [bitmap.disk: bitmap.name])
+            return try await FileCalls(about: "Disk \(bitmap.disk)").run { [local] in
+                let reader = try NBDReader(
+                    path: local.exportSocket, export: bitmap.disk, user: local.process.user.userID, bitmap: bitmap.name)
+                return reader.knowsChanges ? try reader.changes() : [0..<reader.byteCount]
+            }
+        }
     }
 
     /// Returns the names of the disks that have a recording bitmap of any consumer.

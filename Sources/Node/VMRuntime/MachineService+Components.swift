@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import NodeContext
+import NodeHost
 import NodeStorage
 import VMMigration
 
@@ -13,6 +14,13 @@ extension MachineService {
     package var migrationHistory: MigrationHistory { tools.departures.history }
     /// The QEMU processes whose load this node reports.
     package var measuredMachines: [MeasuredMachine] { get async { await roster.askActive { await $0.measured }.values.compactMap(\.self) } }
+
+    /// Whether any VM has a QEMU process.
+    package var hasProcesses: Bool { get async { await roster.askAll { await $0.process != nil }.values.contains(true) } }
+    /// Whether any guest may be executing instructions.
+    package var mayBeExecuting: Bool { get async { await roster.askAll { await $0.mayBeExecuting }.values.contains(true) } }
+    /// The definitions of the guests that run.
+    package var runningGuests: [VMDefinition] { get async { await roster.askAll { await $0.runningGuest }.values.compactMap(\.self) } }
 
     /// The outgoing migrations that have no running job: finished ones, and those of an earlier node service.
     package func migrationTasks() async -> [ClusterTask] {
@@ -40,9 +48,13 @@ extension MachineService {
 
     /// Creates a VM from a backup.
     ///
-    /// - Parameter isLazy: Whether the VM can start before its disks are copied.
-    package func create(_ name: VMName, from backup: FoundBackup, volume: String?, isLazy: Bool) async throws(APIError) -> VMStatus {
-        try await maker.create(name, from: backup, volume: volume, isLazy: isLazy)
+    /// - Parameters:
+    ///   - isLazy: Whether the VM can start before its disks are copied.
+    ///   - isStaging: Whether the VM only holds the disks for a ``DiskExchange``.
+    package func create(
+        _ name: VMName, from backup: FoundBackup, volume: String?, isLazy: Bool, isStaging: Bool = false
+    ) async throws(APIError) -> VMStatus {
+        try await maker.create(name, from: backup, volume: volume, isLazy: isLazy, isStaging: isStaging)
     }
 
     /// The VM for an operation between sites. The log may have assigned it to this node a moment ago.

@@ -33,10 +33,6 @@ extension MachineService: PeerOperations {
         return all + tools.departures.history.records().map(\.asStatus)
     }
 
-    public func allocate(_ request: AllocationRequest) async throws(APIError) -> VirtualMachine { try await allocator.allocate(request) }
-    public func release(_ machine: VirtualMachine) async throws(APIError) { try await allocator.release(machine) }
-    public func changeRoom(_ order: RoomOrder) async throws(APIError) -> RoomGrant { try await allocator.change(order) }
-
     public func openLinkTest() async throws(APIError) -> LinkTestReady {
         do { return try await LinkTest.receive(on: configuration.ownAddress.migration) } catch {
             throw translate(error, while: "Opening a link test")
@@ -48,14 +44,6 @@ extension MachineService: PeerOperations {
         do { return FenceReply(proof: try await volumes.fence(order)) } catch {
             throw translate(error, while: "Fencing a node")
         }
-    }
-
-    public func backUp(_ machine: VMName, by plan: BackupPlanName) async throws(APIError) {
-        if let owner = try await remoteOwner(of: machine) {
-            try await owner.call(Endpoints.backUpByPlan, machine, plan)
-            return
-        }
-        try await RepositoryBackup.backUp(controller(of: machine), by: plan, to: try await catalog.repository(of: plan))
     }
 
     // MARK: Machines that come

@@ -15,12 +15,11 @@ final class PendingStarts: Sendable {
 extension MachineService {
     /// The endpoints for the start order and the destination of one VM.
     static let placementRoutes: [Route<MachineService>] = [
-        .onOwner(Endpoints.readiness) { _, vm, _ in await ReadinessCheck.run(vm) },
-        .onOwner(Endpoints.guestReadiness) { _, vm, _ in await ReadinessCheck.runRequiringResponse(vm) },
+        .onOwner(Endpoints.readiness) { _, vm, _ in await vm.readiness(requiresResponse: false) },
+        .onOwner(Endpoints.guestReadiness) { _, vm, _ in await vm.readiness(requiresResponse: true) },
         .onOwner(Endpoints.bestNode, needsQuorumTo: "migrate a VM") { _, vm, _ in try await DestinationSearch.bestNode(vm) },
-        .onOwner(Endpoints.moveMachine, needsQuorumTo: "move a VM") { service, vm, call in
+        .onOwner(withStatus: Endpoints.moveMachine, needsQuorumTo: "move a VM") { service, vm, call in
             try await OfflineMove.move(vm, to: call.body.node, volumes: service.volumes)
-            return try await service.machine(call.name())
         },
         Route(Endpoints.checkMove) { try await $0.checkMove(of: $1.name()) },
         Route(Endpoints.adoptMachine) { try await $0.adopt($1.name()) },

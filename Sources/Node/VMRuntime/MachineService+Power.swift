@@ -3,34 +3,22 @@ import ClusterModel
 
 extension MachineService {
     static let powerRoutes: [Route<MachineService>] = [
-        .onOwner(Endpoints.restartMachine, needsQuorumTo: "restart a VM") { service, vm, call in
+        .onOwner(withStatus: Endpoints.restartMachine, needsQuorumTo: "restart a VM") { _, vm, call in
             try await vm.reboot(force: call.body.force)
-            return try await service.machine(call.name())
         },
-        .onOwner(Endpoints.resetMachine, needsQuorumTo: "reset a VM") { service, vm, call in
-            try await GuestControl.run(vm, .reset)
-            return try await service.machine(call.name())
-        },
-        .onOwner(Endpoints.pauseMachine, needsQuorumTo: "pause a VM") { service, vm, call in
-            try await GuestControl.run(vm, .pause)
-            return try await service.machine(call.name())
-        },
+        .onOwner(withStatus: Endpoints.resetMachine, needsQuorumTo: "reset a VM") { _, vm, _ in try await GuestControl.run(vm, .reset) },
+        .onOwner(withStatus: Endpoints.pauseMachine, needsQuorumTo: "pause a VM") { _, vm, _ in try await GuestControl.run(vm, .pause) },
         .onOwner(Endpoints.resumeMachine, needsQuorumTo: "resume a VM") { service, vm, call in
             if await vm.logEntry?.savedState != nil { return try await service.startMachine(call.name()) }
             try await GuestControl.run(vm, .resume)
             return try await service.machine(call.name())
         },
-        .onOwner(Endpoints.saveMachine, needsQuorumTo: "save a VM") { service, vm, call in
-            try await SavedState.save(vm)
-            return try await service.machine(call.name())
-        },
-        .onOwner(Endpoints.discardSavedState, needsQuorumTo: "discard a saved state") { service, vm, call in
+        .onOwner(withStatus: Endpoints.saveMachine, needsQuorumTo: "save a VM") { _, vm, _ in try await SavedState.save(vm) },
+        .onOwner(withStatus: Endpoints.discardSavedState, needsQuorumTo: "discard a saved state") { _, vm, _ in
             try await SavedState.discard(vm)
-            return try await service.machine(call.name())
         },
-        .onOwner(Endpoints.convertDisks, needsQuorumTo: "convert disks") { service, vm, call in
+        .onOwner(withStatus: Endpoints.convertDisks, needsQuorumTo: "convert disks") { _, vm, call in
             try await DiskConversion.convert(vm, call.body)
-            return try await service.machine(call.name())
         },
     ]
 }

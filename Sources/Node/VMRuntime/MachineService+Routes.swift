@@ -12,7 +12,6 @@ extension MachineService {
         ownerRoutes,
         peerRoutes,
         powerRoutes,
-        backupRoutes,
         Route.channels { try await $0.openChannel($1, of: $2, isPassedOn: $3) },
     ].flatMap { (group: [Route<MachineService>]) in group }
 
@@ -22,55 +21,39 @@ extension MachineService {
         Route(Endpoints.machine) { try await $0.machine($1.name()) },
         Route(Endpoints.deletedMachines) { service, _ in try await service.deletedMachines() },
         Route(Endpoints.relocatedVMs) { service, _ in await service.registry.state?.knownRelocations ?? [] },
-        Route(Endpoints.images) { service, _ in try await service.images() },
-        Route(Endpoints.removeImage) { try await $0.removeImage($1.name()) },
         Route(Endpoints.setPolicy) { try await $0.setPolicy(of: $1.name(), $1.body, expecting: $1.revision) },
         Route(Endpoints.balance) { service, _ in try await service.balance() },
         Route(Endpoints.startMigration) { try await $0.startMigration($1.body) },
         Route(Endpoints.migrations) { service, _ in try await service.migrations() },
-        Route(Endpoints.disks) { service, _ in try await service.allocator.disksIncludingUnreadable() },
-        Route(Endpoints.initializeDisk) { try await $0.initializeDisk($1.body) },
         Route(streaming: Endpoints.followMigration) { try await $0.followMigration($1.uuid("id")) },
         Route(Endpoints.createMachine) { try await $0.createMachine($1.body) },
         Route(Endpoints.deleteMachine) { try await $0.deleteMachine($1.name()) },
         Route(Endpoints.changeMachine) { try await $0.changeMachine($1.name(), $1.body) },
-        Route(Endpoints.backUpMachine) { try await $0.backUpMachine($1.name(), $1.body) },
         Route(Endpoints.restoreMachine) { try await $0.restoreMachine($1.uuid("id"), $1.body) },
         Route(Endpoints.purgeMachine) { try await $0.deleteMachine($1.name(), purges: true) },
-        Route(Endpoints.discardMachine) { try await $0.discardMachine($1.uuid("id")) },
-        Route(Endpoints.addImage) { try await $0.addImage($1.body) },
         Route(Endpoints.startMachine) { try await $0.startMachine($1.name()) },
         Route(Endpoints.stopMachine) { try await $0.stopMachine($1.name(), force: $1.body.force) },
-        Route(Endpoints.beginUpload) { try await $0.beginUpload($1.body) },
-        Route(Endpoints.endUpload) { try await $0.endUpload($1.uuid("id")) },
-        Route(Endpoints.addToUpload) { try await $0.addToUpload($1.uuid("id"), from: $1.number("from"), $1.body) },
     ]
 
     private static let ownerRoutes: [Route<MachineService>] = [
-        .onOwner(Endpoints.moveDisks, needsQuorumTo: "move disks") { service, vm, call in
+        .onOwner(withStatus: Endpoints.moveDisks, needsQuorumTo: "move disks") { _, vm, call in
             try await DiskMove.moveDisks(vm, call.body)
-            return try await service.machine(call.name())
         },
-        .onOwner(Endpoints.cancelRemovals, needsQuorumTo: "change a VM") { service, vm, call in
-            try await DeviceRemoval.cancel(vm)
-            return try await service.machine(call.name())
-        },
+        .onOwner(withStatus: Endpoints.cancelRemovals, needsQuorumTo: "change a VM") { _, vm, _ in try await DeviceRemoval.cancel(vm) },
         .onOwner(Endpoints.deleteDisk, needsQuorumTo: "delete a disk") { _, vm, call in
             try await DiskDeletion.delete(vm, disk: call.text("disk"))
         },
         .onOwner(Endpoints.deployTemplate, needsQuorumTo: "create a VM") { service, _, call in
             try await service.deploy(call.body, from: call.name())
         },
-        .onOwner(Endpoints.cancelBackup) { _, vm, _ in try await FileBackup.cancelBackup(vm) },
         .onOwner(Endpoints.snapshots) { _, vm, _ in try await Snapshots.all(vm) },
         .onOwner(Endpoints.snapshotEstimate) { _, vm, _ in try await Snapshots.estimate(vm) },
         .onOwner(Endpoints.takeSnapshot, needsQuorumTo: "take a snapshot") { _, vm, call in try await Snapshots.create(vm, call.body) },
         .onOwner(Endpoints.deleteSnapshot, needsQuorumTo: "delete a snapshot") { _, vm, call in
             try await Snapshots.delete(vm, call.name("snapshot"))
         },
-        .onOwner(Endpoints.revertMachine, needsQuorumTo: "revert a VM") { service, vm, call in
+        .onOwner(withStatus: Endpoints.revertMachine, needsQuorumTo: "revert a VM") { _, vm, call in
             try await Snapshots.revert(vm, to: call.name("snapshot"))
-            return try await service.machine(call.name())
         },
         Route(Endpoints.planMigration) { service, call in try await service.planMigration(call.body) },
         .onOwner(Endpoints.planMigrations, needsQuorumTo: "migrate a VM") { _, vm, call in
@@ -83,9 +66,6 @@ extension MachineService {
         Route(Endpoints.facts) { service, _ in try await service.facts() },
         Route(Endpoints.ownMachines) { service, _ in try await service.ownMachines() },
         Route(Endpoints.ownMigrations) { service, _ in try await service.ownMigrations() },
-        Route(Endpoints.allocate) { try await $0.allocate($1.body) },
-        Route(Endpoints.release) { try await $0.release($1.body) },
-        Route(Endpoints.changeRoom) { try await $0.changeRoom($1.body) },
         Route(Endpoints.checkIncoming) { try await $0.checkIncoming($1.body) },
         Route(Endpoints.prepareIncoming) { try await $0.prepareIncoming($1.body) },
         Route(Endpoints.incomingState) { try await $0.incomingState($1.uuid("migration")) },
@@ -96,6 +76,5 @@ extension MachineService {
         Route(Endpoints.discardIncoming) { try await $0.discardIncoming($1.uuid("migration"), reason: $1.body.reason) },
         Route(Endpoints.fence) { try await $0.fence($1.body) },
         Route(Endpoints.openLinkTest) { service, _ in try await service.openLinkTest() },
-        Route(Endpoints.backUpByPlan) { try await $0.backUp($1.name(), by: $1.name("plan")) },
     ]
 }

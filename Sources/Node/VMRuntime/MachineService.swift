@@ -14,30 +14,33 @@ import QEMU
 import Synchronization
 import VMDefinitions
 import VMMigration
+import VMProcess
 
 /// What a node answers about machines: it finds the controller of the one that is asked for, here or on the node that owns it.
-package struct MachineService: MachinePart, NodeComponent {
+package struct MachineService: MachinePart, OwnerRouting {
     package let tools: MachineTools
     package let maker: MachineMaker
-    let images: ImageLibrary
+    package let images: ImageLibrary
     let follower: ClusterFollower
     /// nil with a static node list.
     let volumes: VolumeAccess?
-    private let heartbeat: HeartbeatSupervisor?
     let earlyDiscards = EarlyDiscards()
     let pendingStarts = PendingStarts()
 
     /// - Throws: When the state folder cannot be used.
     package init(
-        environment: NodeEnvironment, context: ClusterContext?, storage: StorageAccess, volumes: VolumeAccess?, host: HostCapabilities,
+        environment: NodeEnvironment, storage: StorageAccess, volumes: VolumeAccess?, host: HostCapabilities,
         networks: HostNetworks, secondSite: any SecondSite
     ) throws {
         let (configuration, logger) = (environment.configuration, environment.logger)
+        let launcher = QEMULauncher(environment: environment, host: host, networks: networks) { machine, user in
+            try await storage.attachments(of: machine, for: user, images: environment.registry.state?.images ?? [:])
+        }
         let tools = MachineTools(
             environment: environment, storage: storage, host: host, store: try MachineStore(stateFolder: configuration.directories.state),
             roster: MachineRoster(), departures: Departures(configuration: configuration, jobs: environment.jobs, logger: logger),
             networks: networks,
-            launcher: QEMULauncher(environment: environment, host: host, storage: storage, networks: networks), clock: SystemClock(),
+            launcher: launcher, clock: SystemClock(),
             heartbeat: HeartbeatProcess(
                 runtime: configuration.directories.runtime, usesKernelDisks: storage.usesKernelDisks, logger: logger),
             secondSite: secondSite, writeBarrier: { await volumes?.quiesce($0) ?? false })
@@ -46,7 +49,6 @@ package struct MachineService: MachinePart, NodeComponent {
         maker = MachineMaker(tools: tools)
         images = ImageLibrary(environment: environment, storage: storage)
         follower = ClusterFollower(tools: tools, volumes: volumes, maker: maker, images: images)
-        heartbeat = if let context, let volumes { HeartbeatSupervisor(tools: tools, context: context, volumes: volumes) } else { nil }
         // Before anybody can ask: a node that does not know yet what it received must not say that it knows nothing of it.
         let (stored, unreadable) = try tools.store.load()
         for file in unreadable {
@@ -66,8 +68,6 @@ package struct MachineService: MachinePart, NodeComponent {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await follower.run() }
             group.addTask { await tools.readiness.run(on: self) }
-            group.addTask { await heartbeat?.run() }
-            group.addTask { _ = await roster.askAll { await FileBackup.endInterruptedBackup($0) } }
             await group.waitForAll()
         }
     }
@@ -119,6 +119,7 @@ package struct MachineService: MachinePart, NodeComponent {
 extension MachineService: MachineOperations {
     public func nodes() async throws(APIError) -> [NodeStatus] { try await nodeStatuses() }
     public func machines() async throws(APIError) -> [VMStatus] { await machineStatuses() }
+    public func disks() async throws(APIError) -> [SharedDiskStatus] { try await allocator.disks() }
 
     public func machine(_ name: VMName) async throws(APIError) -> VMStatus {
         if let controller = roster[name], await controller.isOwned { return await controller.status.with(registry.state) }
@@ -199,12 +200,6 @@ extension MachineService: MachineOperations {
         }
         try await Reconfiguration.apply(controller(of: name), request)
         return try await machine(request.definition.name)
-    }
-
-    public func backUpMachine(_ name: VMName, _ request: BackupRequest) async throws(APIError) -> MachineBackup {
-        guard request.folder.hasPrefix("/") else { throw error(.invalid, "Specify the directory as an absolute path.") }
-        if let owner = try await remoteOwner(of: name) { return try await owner.call(Endpoints.backUpMachine, name, body: request) }
-        return try await FileBackup.backUp(controller(of: name), request)
     }
 
     // MARK: Moving
@@ -359,26 +354,5 @@ extension MachineService: MachineOperations {
             return try await owner.openChannel(kind, of: name, isPassedOn: true)
         }
         return try await controller(of: name).openChannel(kind)
-    }
-
-    // MARK: Disks and images
-
-    public func images() async throws(APIError) -> [ImageStatus] { try await images.images() }
-    public func addImage(_ request: AddImageRequest) async throws(APIError) -> ImageStatus {
-        try await requireQuorum(to: "add an image")
-        return try await images.add(request)
-    }
-    public func beginUpload(_ request: UploadRequest) async throws(APIError) -> FileUpload { try await images.uploads.begin(request) }
-    public func addToUpload(_ id: UUID, from offset: UInt64, _ piece: BinaryContent) async throws(APIError) -> FileUpload {
-        try await images.uploads.add(id, from: offset, piece.data)
-    }
-    public func endUpload(_ id: UUID) async throws(APIError) { try await images.uploads.end(id) }
-    public func removeImage(_ name: ImageName) async throws(APIError) {
-        try await requireQuorum(to: "remove an image")
-        try await images.remove(name)
-    }
-    public func disks() async throws(APIError) -> [SharedDiskStatus] { try await allocator.disks() }
-    public func initializeDisk(_ request: InitializeDiskRequest) async throws(APIError) -> SharedDiskStatus {
-        try await allocator.initializeDisk(request)
     }
 }

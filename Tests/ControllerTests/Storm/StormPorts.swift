@@ -7,6 +7,7 @@ import Membership
 import NodeContext
 import NodeStorage
 import QEMU
+import VMProcess
 
 @testable import Failover
 @testable import VMRuntime

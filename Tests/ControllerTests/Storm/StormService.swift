@@ -3,6 +3,7 @@ import Executors
 import Foundation
 import Heartbeat
 import NodeContext
+import NodeHost
 import NodeStorage
 
 @testable import Failover

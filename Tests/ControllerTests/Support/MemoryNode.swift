@@ -3,6 +3,7 @@ import ClusterModel
 import ClusterRules
 import Foundation
 import NodeContext
+import VMProcess
 
 @testable import Membership
 @testable import QEMU

@@ -5,6 +5,7 @@ import NodeContext
 import NodeStorage
 import SharedDisks
 import VMMigration
+import VMProcess
 import VMReplication
 
 @testable import NodeHost

@@ -1,6 +1,7 @@
 import ClusterModel
 import ClusterRules
 import Foundation
+import NodeStorage
 import RecoveryPoints
 import VMRuntime
 

@@ -7,6 +7,7 @@ import Foundation
 import MachineRules
 import NBDClient
 import NodeContext
+import NodeStorage
 import QEMU
 import VMProcess
 import VMRuntime

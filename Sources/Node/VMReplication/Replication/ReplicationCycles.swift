@@ -1,7 +1,9 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Foundation
 import NodeContext
+import NodeStorage
 import VMRuntime
 
 /// A cycle whose recovery point is durable at the other site.
@@ -75,7 +77,10 @@ struct ReplicationCycles: Sendable {
     ) async throws -> CompletedCycle {
         let (start, before) = (ContinuousClock.now, meter.progress)
         defer { meter.begin(nil) }
-        let space = SpoolSpace(vm: vm.controller, machine: machine)
+        let space = SpoolSpace(
+            environment: vm.controller.environment, storage: vm.controller.storage, volumes: machine.disks,
+            content: "the changed blocks of \(machine.name), which writes faster than its changes can be sent",
+            remedy: "increase the bandwidth")
         let transfer = BlockTransfer(of: machine, to: upload, space: space, meter: meter, takeBulkSlot: takeBulkSlot)
         var cycle: CompletedCycle
         if let local = await vm.controller.local {

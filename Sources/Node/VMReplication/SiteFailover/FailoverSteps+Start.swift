@@ -7,6 +7,7 @@ import Logging
 import MachineRules
 import NodeClient
 import NodeContext
+import NodeHost
 import VMRuntime
 
 extension FailoverSteps {

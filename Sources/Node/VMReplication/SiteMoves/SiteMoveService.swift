@@ -13,32 +13,23 @@ import VMProcess
 import VMRuntime
 
 /// Serves the `.move` and `.moveStream` services to paired sites.
-struct SiteMoveService: SitePart {
+struct SiteMoveService: SitePart, OwnerRouting {
     let runtime: SiteRuntime
 
     let machines: MachineService
 
     static let routes: [Route<SiteMoveService>] = [
-        Route(Endpoints.planSiteMove) { site, call in
-            if let owner = try await site.remoteOwner(of: call.name()) {
-                return try await owner.send(Endpoints.planSiteMove, call.parameters, body: call.body)
-            }
+        .forwarded(Endpoints.planSiteMove, needsQuorumTo: "migrate a VM") { site, call in
             let vm = try await site.machines.handle(of: call.name())
             let checked = try await SiteMovePreflight.check(vm, call.body)
             return try await checked.plan(vm, site.sender)
         },
-        Route(Endpoints.startSiteMove) { site, call in
-            if let owner = try await site.remoteOwner(of: call.name()) {
-                return try await owner.send(Endpoints.startSiteMove, call.parameters, body: call.body)
-            }
-            return try await OutgoingSiteMove.start(site.machines.handle(of: call.name()), call.body, in: site.runtime)
+        .forwarded(Endpoints.startSiteMove, needsQuorumTo: "migrate a VM") { site, call in
+            try await OutgoingSiteMove.start(site.machines.handle(of: call.name()), call.body, in: site.runtime)
         },
     ]
 
-    private func remoteOwner(of name: VMName) async throws(APIError) -> NodeClient? {
-        try await requireQuorum(to: "migrate a VM")
-        return try await machines.remoteOwner(of: name)
-    }
+    func remoteOwner(of name: VMName) async throws(APIError) -> NodeClient? { try await machines.remoteOwner(of: name) }
 
     /// Handles a connection to the `.move` service.
     func serve(_ channel: SiteChannel) async throws {

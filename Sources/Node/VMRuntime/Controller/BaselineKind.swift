@@ -1,12 +1,9 @@
 import ClusterModel
 import ClusterRules
-import DiskImages
 import Foundation
 import Logging
 import MachineRules
-import NBDClient
 import NodeContext
-import QEMU
 import VMProcess
 
 /// Selects one ``ChangeBaseline`` of a VM, and maintains it across a shutdown and a start (decision 0077).
@@ -63,7 +60,7 @@ package enum BaselineKind: CaseIterable, Sendable {
             guard try await local.condition() == .shutdown else { return }
             for bitmap in try await ChangeTracker(local).allBitmaps() where bitmap.isRecording && !bitmap.isCoarse {
                 guard (bitmap.consumer == .replication) == (self == .replication) else { continue }
-                let ranges = try await changes(in: bitmap, of: local)
+                let ranges = try await ChangeTracker(local).changes(in: bitmap)
                 let points = bitmap.point == earlier?.bitmap ? earlier?.changes(of: bitmap.disk) ?? [:] : [bitmap.point: []]
                 for (point, before) in points {
                     let plan: BackupPlanName? = if case .backup(let plan) = bitmap.consumer { plan } else { earlier?.plans?[point] }
@@ -78,18 +75,5 @@ package enum BaselineKind: CaseIterable, Sendable {
             guard earlier != nil || !baseline.isEmpty else { return }
             try vm.update { $0[keyPath: field] = baseline.isEmpty ? nil : baseline }
         } catch { vm.log("failed to save the changed blocks for \(self), the disks will be read completely", error) }
-    }
-
-    private func changes(in bitmap: ChangeTracker.Bitmap, of local: LocalMachine) async throws -> [Range<UInt64>] {
-        guard bitmap.dirtyBytes > 0 else { return [] }
-        let id = UUID()
-        return try await local.endingExport(id) {
-            try await local.beginExport(id, bitmaps: [bitmap.disk: bitmap.name])
-            return try await FileCalls(about: "Disk \(bitmap.disk)").run {
-                let reader = try NBDReader(
-                    path: local.exportSocket, export: bitmap.disk, user: local.process.user.userID, bitmap: bitmap.name)
-                return reader.knowsChanges ? try reader.changes() : [0..<reader.byteCount]
-            }
-        }
     }
 }

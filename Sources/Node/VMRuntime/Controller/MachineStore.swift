@@ -47,7 +47,7 @@ package struct StoredMachine: Codable, Hashable, Sendable {
     /// How the disks differed from their backups when the VM was last stopped; nil if that is unknown.
     package var backupBaseline: ChangeBaseline?
     /// The folder that it is being backed up to. nil for none.
-    var backup: String?
+    package var backup: String?
     /// Set while it moves to or from another site.
     package var siteMove: StoredSiteMove?
     /// Set while an import fills the disks of the incomplete VM.

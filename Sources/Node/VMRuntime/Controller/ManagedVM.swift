@@ -53,6 +53,15 @@ extension ManagedVM {
         }
     }
 
+    /// Runs the readiness check of the VM.
+    ///
+    /// - Parameter requiresResponse: Whether the guest must respond even if its own check does not contact it.
+    func readiness(requiresResponse: Bool) async -> ReadinessStatus {
+        if awaitsDependencies { return ReadinessStatus(.waiting, "\(name) is waiting for its dependencies.") }
+        let check = ReadinessCheck(of: name, local, readiness: await registry.state?.machines[name]?.policy?.readiness)
+        return await requiresResponse ? check.runRequiringResponse(at: clock.wallTime.date) : check.run(at: clock.wallTime.date)
+    }
+
     /// The memory that is committed to the VM, in MiB, and its process ID; nil unless it has a QEMU or waits for its dependencies.
     var promise: (mebibytes: Int, process: Int32?)? {
         local != nil || awaitsDependencies ? (stored.machine.definition.hostMemoryMiB, local?.process.processID) : nil

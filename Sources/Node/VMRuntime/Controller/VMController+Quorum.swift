@@ -8,6 +8,7 @@ import MachineRules
 import Membership
 import MigrationRules
 import NodeContext
+import NodeHost
 import NodeStorage
 import QEMU
 import VMMigration

@@ -10,6 +10,7 @@ import NodeContext
 import NodeStorage
 import QEMU
 import SwitchoverFrames
+import VMMigration
 import VMProcess
 
 /// Reconciliation: gathering the facts for the rules.

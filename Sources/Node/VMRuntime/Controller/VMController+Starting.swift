@@ -5,6 +5,7 @@ import Logging
 import MachineRules
 import MigrationRules
 import NodeContext
+import NodeHost
 import QEMU
 import QMP
 import VMProcess

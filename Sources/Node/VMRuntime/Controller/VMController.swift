@@ -208,8 +208,8 @@ actor VMController: ManagedVM {
         guard local == nil, rest.state == .stopped, queue.lock.isFree, isSettled, since.nextRound > clock.now else { return false }
         guard !isMovingBetweenSites, inLog.replication?.hasPendingMove != true else { return false }
         let isStopped = inLog.desired == .stopped && inLog.problem == nil && !stored.shouldRun && stored.isConfirmed == true
-        let isBusy =
-            arrival != nil || stored.outgoing != nil || stored.awaitsNode == true || awaitsDependencies || FileBackup.job(of: self) != nil
+        let isBackingUp = !jobs.running(.backup, subject: name.rawValue).isEmpty
+        let isBusy = arrival != nil || stored.outgoing != nil || stored.awaitsNode == true || awaitsDependencies || isBackingUp
         let machine = inLog.machine
         let isComplete = machine.isIncomplete != true && machine.partialSnapshot == nil && inLog.withoutLooseRoom == machine
         return isStopped && !isBusy && isComplete && stored.machine == machine && !Self.hasDueRemovals(inLog)

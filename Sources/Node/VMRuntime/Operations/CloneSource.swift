@@ -32,7 +32,7 @@ enum CloneSource {
         // If QEMU has ended since the clone began, the clone is canceled and no longer has the lock.
         try Task.checkCancellation()
         guard let local = vm.local else { return false }
-        let targets = try await vm.storage.attachments(of: machine, for: local.process.user, images: vm.registry.state?.images ?? [:]).disks
+        let targets = try await vm.attachments(of: machine, for: local.process.user).disks
         defer { vm.storage.detached(machine.definition.id) }
         let byteCount = Double(machine.definition.disks.reduce(0) { $0 + $1.byteCount })
         let thin = Set(machine.definition.disks.filter { $0.isThin == true }.map(\.name))

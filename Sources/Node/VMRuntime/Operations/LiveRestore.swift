@@ -7,7 +7,6 @@ import Logging
 import NodeContext
 import NodeStorage
 import QEMU
-import QMP
 import Restic
 import VMProcess
 
@@ -30,8 +29,6 @@ struct Restoring {
 ///
 /// The image records which blocks it has, and the configuration names the backup, so any node can continue the restore (decision 0038).
 enum LiveRestore {
-    static let copyFailure = APIError(.failed, "Failed to read the backup or to write to the volume. The restore is retried automatically.")
-
     static func restoringNote(_ vm: isolated some VMHandle) -> String? {
         guard vm.stored.machine.origin != nil else { return nil }
         guard vm.local != nil else { return "The disk restore continues when the VM starts." }
@@ -148,7 +145,7 @@ enum LiveRestore {
             return try await local.streamOrigins(startsJobs: true)
         }
         if vm.copies.restoring.sparse.isComplete {
-            try await SparseRestore.detachOrigins(of: local)
+            try await local.detachOrigins()
             return try await local.streamOrigins(startsJobs: false)
         }
         // The restore may have ended during the request to QEMU.
@@ -162,42 +159,5 @@ enum LiveRestore {
         vm.copies.restoring.task?.complete()
         await endShowing(vm)
         vm.copies.restoring = Restoring()
-    }
-}
-
-extension LocalMachine {
-    fileprivate func isStreaming() async throws -> Bool {
-        let ids = thinDisks.map { DiskAttachment.originNode(of: $0.node) }
-        return try await monitor.execute(.queryJobs).contains { ids.contains($0.id) }
-    }
-
-    /// Has QEMU copy into its thin disks what they still read from a backup. Safe to repeat.
-    ///
-    /// - Returns: The copied and total bytes; nil when they read nothing there any more.
-    /// - Throws: When it had broken off. It goes on there.
-    fileprivate func streamOrigins(startsJobs: Bool) async throws -> (done: UInt64, total: UInt64)? {
-        let nodes = Set(try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName))
-        let jobs = try await monitor.execute(.queryJobs)
-        var left: UInt64?
-        var hasFailed = false
-        for thin in thinDisks {
-            let origin = DiskAttachment.originNode(of: thin.node)
-            guard nodes.contains(origin) else { continue }
-            let job = jobs.first { $0.id == origin }
-            if job == nil {
-                // Refused as long as the disk reads there.
-                if try await monitor.removeUnused(of: [origin]).isEmpty { continue }
-                if startsJobs { try await monitor.execute(.blockStream(id: origin, into: thin.node)) }
-            } else if job?.status == .paused {
-                do throws(QMPError) {
-                    try await monitor.execute(.jobResume(id: origin))
-                    hasFailed = true
-                } catch { guard error.isRefusal else { throw error } }
-            }
-            left = (left ?? 0) + thin.disk.byteCount - min(job?.current ?? 0, thin.disk.byteCount)
-        }
-        if hasFailed { throw LiveRestore.copyFailure }
-        let total = thinDisks.reduce(0) { $0 + $1.disk.byteCount }
-        return left.map { (total - $0, total) }
     }
 }

@@ -5,7 +5,6 @@ import DiskImages
 import Foundation
 import Logging
 import MachineRules
-import MigrationRules
 import NodeContext
 import NodeHost
 import NodeStorage
@@ -14,7 +13,7 @@ import QMP
 import VMMigration
 import VMProcess
 
-/// Transfers the memory of a guest between QEMU and a volume. QEMU treats the transfer as a migration through a local socket.
+/// Stores the memory of a guest on a volume, and loads it from there.
 enum MemoryImages {
     /// Stops the guest and writes its memory to a new extent, which is freed again unless the caller commits the image.
     ///
@@ -39,7 +38,7 @@ enum MemoryImages {
                 let savedAt = vm.clock.wallTime
                 let hasEnlargedQueues = await local.poller.readQueues()
                 try await whileStopped()
-                guard let stream = try await vm.yielding({ () async throws in try await write(local, to: target, progress) }) else {
+                guard let stream = try await vm.yielding({ () async throws in try await local.saveMemory(to: target, progress) }) else {
                     throw vm.error(.refused, "\(vm.name) was powered off while its memory was being saved.")
                 }
                 await vm.tools.departures.pausePoint.wait(at: "memory-written")
@@ -58,7 +57,7 @@ enum MemoryImages {
             do {
                 try await toItsEnd {
                     guard await vm.local === local else { return }
-                    _ = try await outcome(of: local)
+                    _ = try await local.memoryTransferOutcome()
                     try await GuestControl.continueGuest(vm, local)
                 }
             } catch { vm.log("failed to resume a guest after a failed save, will retry later", error) }
@@ -70,16 +69,7 @@ enum MemoryImages {
     static func load(_ vm: isolated some VMHandle, _ image: MemoryImage, into local: LocalMachine) async throws {
         let source = try await vm.storage.bytes(of: local.machine.extents(of: image.extent))
         let isLoaded: Void? = try await transferring(vm, "Loading memory", of: image.byteCount) { progress in
-            try await vm.yielding { () async throws in
-                try await local.monitor.execute(.migrateIncoming(at: "unix:" + socket(of: local)))
-                try await StoredStream(byteCount: image.byteCount, checksum: image.checksum)
-                    .send(from: source, to: socket(of: local)) { progress.advance(to: $0) }
-                let end = ContinuousClock.now + .seconds(60)
-                while try await local.arrival() != .received {
-                    guard ContinuousClock.now < end else { throw APIError(.timeout, "QEMU did not load the memory within 60 s.") }
-                    try await Task.sleep(for: .milliseconds(10))
-                }
-            }
+            try await vm.yielding { () async throws in try await local.loadMemory(image, from: source, progress) }
         }
         guard isLoaded != nil else { throw vm.error(.refused, "\(vm.name) was powered off while its memory was being loaded.") }
     }
@@ -109,37 +99,6 @@ enum MemoryImages {
         defer { if vm.copies.memory?.progress === progress { vm.copies.memory = nil } }
         return try await body(progress)
     }
-
-    private static func write(_ local: LocalMachine, to target: StoredBytes, _ progress: DiskProgress) async throws -> StoredStream {
-        // Earlier migrations leave settings behind that need a QEMU at the other end.
-        let unwanted: [QMPMigrationCapability] = [
-            .returnPath, .pauseBeforeSwitchover, .multifd, .postcopyRAM, .postcopyPreempt, .dirtyBitmaps, .xbzrle, .autoConverge,
-        ]
-        try await local.monitor.execute(.migrateSetCapabilities(Dictionary(uniqueKeysWithValues: unwanted.map { ($0, false) })))
-        try await local.monitor.execute(
-            .migrateSetParameters(QMPMigrationParameters(maxBandwidthBytesPerSecond: 1 << 40, tlsCredentials: "")))
-        let stream = try await StoredStream.receive(
-            at: socket(of: local), from: local.process.user.userID, into: target, progress: { progress.advance(to: $0) },
-            connect: { _ = try await local.monitor.execute(.migrate(to: "unix:" + socket(of: local))) })
-        let result = try await outcome(of: local)
-        guard result.status == .completed else {
-            throw APIError(.failed, "QEMU failed to save the memory: \(result.errorText ?? "check the QEMU log").")
-        }
-        return stream
-    }
-
-    /// Waits until QEMU has ended a transfer whose socket is closed.
-    private static func outcome(of local: LocalMachine) async throws -> QMPMigrationInfo {
-        let end = ContinuousClock.now + .seconds(30)
-        while true {
-            let info = try await local.monitor.execute(.queryMigrate)
-            if info.status.isFinal || info.status == .notStarted, try await local.condition() != .switchingOver { return info }
-            guard ContinuousClock.now < end else { throw APIError(.timeout, "QEMU did not end the memory transfer within 30 s.") }
-            try await Task.sleep(for: .milliseconds(10))
-        }
-    }
-
-    private static func socket(of local: LocalMachine) -> String { local.process.folder.file("saved.sock") }
 }
 
 /// A transfer between a guest's memory and a volume. Nothing may resume the guest during it.

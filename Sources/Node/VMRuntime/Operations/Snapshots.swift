@@ -8,8 +8,6 @@ import Logging
 import MachineRules
 import NodeContext
 import NodeStorage
-import QEMU
-import QMP
 import VMMigration
 import VMProcess
 
@@ -328,63 +326,5 @@ package enum Snapshots {
 
     private static func unknown(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) -> APIError {
         vm.error(.notFound, "\(vm.name) has no snapshot \(snapshot). See: apus vm snapshot list \(vm.name)")
-    }
-}
-
-extension VirtualMachine {
-    fileprivate func snapshotCost(of disk: VMDisk) -> SnapshotCost {
-        SnapshotCost(diskBytes: disk.byteCount, allocatedBytes: room(of: disk.name))
-    }
-}
-
-extension LocalMachine {
-    /// Sizes the metadata caches for the current allocation, and fills them. QEMU frees their entries after ten minutes without use.
-    private func enlargeCaches(of thin: ThinDisk) async throws {
-        let cost = machine.snapshotCost(of: thin.disk)
-        guard cost.needsLargeCaches else { return }
-        let members = ThinImage.SnapshotOptions(allocatedBytes: machine.room(of: thin.disk.name)).members.joined(separator: ",")
-        let options = try Self.members(DiskAttachment.imageOptions(of: thin.node)).merging(Self.members("{\(members)}")) { $1 }
-        try await monitor.executeBlocking(.blockdevReopen(options), within: cost.timeout)
-        try await preloadTables(of: thin)
-    }
-
-    /// Of each thin disk, by its name.
-    fileprivate func snapshots() async throws -> [String: [ThinImage.Snapshot]] {
-        let nodes = try await monitor.execute(.queryNamedBlockNodes)
-        let found = thinDisks.map { thin in
-            let snapshots = nodes.first { $0.nodeName == thin.node }?.image.snapshots ?? []
-            return (
-                thin.disk.name,
-                snapshots.map { ThinImage.Snapshot(name: $0.name, takenAt: Date(timeIntervalSince1970: Double($0.seconds))) }
-            )
-        }
-        return Dictionary(found) { $1 }
-    }
-
-    /// Whether QEMU has disks open that are not the machine's: its guest did not let go of them.
-    fileprivate func hasStrangeDisks() async throws -> Bool {
-        let known = machine.definition.diskPorts.map(MachineDevice.diskID)
-        let nodes = try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
-        return nodes.contains { $0.wholeMatch(of: /disk[0-9]+/) != nil && !known.contains($0) }
-    }
-
-    /// Of all disks at one moment.
-    fileprivate func takeSnapshot(_ name: String) async throws {
-        for thin in thinDisks { try await enlargeCaches(of: thin) }
-        let timeout = thinDisks.reduce(Duration.zero) { $0 + machine.snapshotCost(of: $1.disk).timeout }
-        try await monitor.executeBlocking(.takeSnapshot(name, of: thinDisks.map(\.node)), within: timeout)
-        // From now on a disk may need more than it holds.
-        note(.room, isMet: false)
-    }
-
-    /// Deletes all of that name. Safe to repeat.
-    fileprivate func deleteSnapshot(_ name: String) async throws {
-        let known = try await snapshots()
-        for thin in thinDisks {
-            for _ in known[thin.disk.name]?.filter({ $0.name == name }) ?? [] {
-                try await enlargeCaches(of: thin)
-                try await monitor.executeBlocking(.deleteSnapshot(name, of: thin.node), within: machine.snapshotCost(of: thin.disk).timeout)
-            }
-        }
     }
 }

@@ -1,9 +1,9 @@
+import ClusterAPI
 import ClusterModel
 import DiskImages
 import Foundation
 import NBDClient
 import QEMU
-import QMP
 import Restic
 import VMProcess
 
@@ -62,17 +62,8 @@ struct SparseRestore {
                 try await Task.sleep(for: .seconds(10))
                 // Without the socket, another operation has revoked the export.
                 guard access(socket, F_OK) == 0 else { throw CancellationError() }
-                LiveRestore.noteRestoring(vm, LiveRestore.copyFailure)
+                LiveRestore.noteRestoring(vm, LocalMachine.restoreFailure)
             }
-        }
-    }
-
-    /// Removes the backup from the backing chain of each disk. The ranges that were not copied then read as zeros.
-    static func detachOrigins(of local: LocalMachine) async throws {
-        for thin in await local.thinDisks {
-            var options = try LocalMachine.members(DiskAttachment.imageOptions(of: thin.node))
-            options["backing"] = .null
-            try await local.monitor.execute(.blockdevReopen(options), within: .seconds(15))
         }
     }
 }

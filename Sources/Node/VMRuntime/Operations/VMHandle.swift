@@ -71,12 +71,21 @@ extension VMHandle {
         try await withOperationLock(for: operation, within: Self.patience, body)
     }
 
-    /// Takes the lock for an operation that is a bulk copy from beginning to end.
+    /// Takes the lock for an operation that is a bulk copy from beginning to end. The status of the VM shows its progress.
+    ///
+    /// - Parameter doing: Describes the operation in the message of an error.
     package func withOperationLock<Value: Sendable>(
-        for operation: VMOperation, copyingAs activity: VMActivity,
-        _ body: nonisolated(nonsending) @escaping () async throws(APIError) -> Value
+        for operation: VMOperation, copyingAs activity: VMActivity, while doing: String,
+        _ body: nonisolated(nonsending) @escaping (DiskProgress) async throws -> Value
     ) async throws(APIError) -> Value {
-        try await withOperationLock(for: operation) { () async throws(APIError) in try await copying(as: activity, body) }
+        try await withOperationLock(for: operation) { () async throws(APIError) in
+            try await copying(as: activity) { () async throws(APIError) in
+                let progress = DiskProgress()
+                self.copies.progress = progress
+                defer { if self.copies.progress === progress { self.copies.progress = nil } }
+                do { return try await body(progress) } catch { throw self.translate(error, while: doing) }
+            }
+        }
     }
 
     /// Writes the VM to the cluster configuration, and then to the stored state.
@@ -100,7 +109,7 @@ extension VMHandle {
         let machine = stored.machine
         guard !local.follows(machine) else { return }
         let user = local.process.user
-        let attachments = try await storage.attachments(of: machine, for: user, images: registry.state?.images ?? [:])
+        let attachments = try await attachments(of: machine, for: user)
         for (index, interface) in machine.definition.interfaces.enumerated() {
             if local.machine.definition.interfaces.contains(where: { $0.name == interface.name }) {
                 try await tools.networks.plug(index, of: machine.definition)

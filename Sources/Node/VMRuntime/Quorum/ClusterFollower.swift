@@ -8,6 +8,7 @@ import Logging
 import MachineRules
 import Membership
 import NodeContext
+import NodeHost
 import NodeStorage
 
 /// Has the machines of this node follow its quorum and the configuration of its cluster. It tells their controllers what has changed; what that means for a

@@ -1,9 +1,7 @@
 import ClusterAPI
 import ClusterModel
-import DiskImages
 import Foundation
 import NodeContext
-import NodeStorage
 import QEMU
 import VMDefinitions
 
@@ -88,14 +86,6 @@ extension MachinePart {
         var definition = definition
         definition.cdroms = drives + [CDROMDrive(image: drivers)]
         return definition
-    }
-
-    /// What a new machine's UEFI finds.
-    nonisolated func writeFirmwareVariables(to extent: Extent, of definition: VMDefinition) async throws {
-        let template = try await DiskImage.open(
-            UEFIFirmware(for: definition).variablesTemplatePath, unpackingIn: configuration.directories.state)
-        try await template.write(to: storage.bytes(of: [extent]))
-        if definition.hasSecureBoot { try await editVariables(in: extent) { try $0.trustKeysOf2023() } }
     }
 
     /// What the firmware of a new machine trusts beside Microsoft's first keys; nil while a node does not know of such.

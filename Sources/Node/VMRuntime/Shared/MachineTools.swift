@@ -24,7 +24,7 @@ package struct MachineTools: Sendable {
     package var siteMoves: [SiteMoveControl] { environment.jobs.running(.siteMove).compactMap { $0.detail as? SiteMoveControl } }
     let certificateWarning = CertificateWarning()
     let readiness = ReadinessMonitor()
-    let heartbeat: HeartbeatProcess
+    package let heartbeat: HeartbeatProcess
     let secondSite: any SecondSite
     /// Whether no write of this host can still reach the extents.
     let writeBarrier: ExtentLeases.WriteBarrier
@@ -36,10 +36,12 @@ package struct MachineTools: Sendable {
 
     /// The VM for an operation between sites; nil if it is not on this node.
     package func handle(of name: VMName) -> (any SiteHandle)? { roster[name] }
+    /// All VMs on this node, for operations.
+    package var handles: [any VMHandle] { Array(roster.all.values) }
 }
 
 /// A part of the node that looks after machines, or uses what they share.
-package protocol MachinePart: NodeComponent {
+package protocol MachinePart: StorageComponent {
     nonisolated var tools: MachineTools { get }
 }
 
@@ -55,6 +57,4 @@ extension MachinePart {
     }
     /// The directory with the node's certificate for memory streams.
     nonisolated var streamIdentityFolder: String { configuration.directories.identity + "/qemu" }
-    package nonisolated var allocator: VolumeAllocator { VolumeAllocator(environment: environment, storage: storage) }
-    nonisolated var catalog: BackupCatalog { BackupCatalog(environment: environment) }
 }

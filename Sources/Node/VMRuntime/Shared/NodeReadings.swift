@@ -2,77 +2,31 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Foundation
-import MigrationRules
 import NodeClient
 import NodeContext
 import NodeHost
 import NodeStorage
-import QEMU
 import Synchronization
-
-/// What this host's memory is promised to. A guest gets its memory from the kernel when it first touches it, hours after it was started, so what is free
-/// now says little about what will be.
-package struct HostMemory {
-    /// MiB, as all of these.
-    var total: Int
-    /// What the machines that run here were promised, with what QEMU itself needs.
-    var promised: Int
-    /// What a new machine can have.
-    package var available: Int
-
-    /// Kept for the host itself: the kernel's caches, the services, a backup.
-    static func reserve(of total: Int) -> Int { min(max(total / 32, 256), 4_096) }
-}
 
 /// What nodes have for machines.
 extension MachinePart {
     package nonisolated func memory() async throws(APIError) -> HostMemory {
         let percent = await registry.state?.memoryPercent ?? MemoryPromise.usual
-        let host: (total: Int, available: Int)
-        do { host = try HostFacts.memoryMiB() } catch { throw translate(error, while: "Reading the host's memory") }
-        var (promised, untouched) = (0, 0)
-        for case let running? in await roster.askActive({ await $0.promise }).values {
-            promised += running.mebibytes
-            untouched += max(running.mebibytes - Int((running.process.flatMap(HostFacts.residentBytes) ?? 0) >> 20), 0)
+        let commitments = await roster.askActive { await $0.promise }.values.compactMap(\.self)
+        do { return try HostMemory(commitments: commitments, percent: percent) } catch {
+            throw translate(error, while: "Reading the host's memory")
         }
-        let extra = host.total * (percent - MemoryPromise.usual) / 100
-        let available = host.available - untouched - HostMemory.reserve(of: host.total) + extra
-        return HostMemory(total: host.total, promised: promised, available: max(available, 0))
     }
 
     package nonisolated func ownFacts() async throws(APIError) -> NodeFacts {
-        do {
-            let memory = try await memory()
-            let missing = HostFacts.missingPackages()
-            let disks = await storage.visibleDisks()
-            let allBridges = HostFacts.bridges()
-            let bridges = allBridges.filter { !NetworkPlan.isOwn($0) }
-            let delays = Dictionary(uniqueKeysWithValues: bridges.map { ($0, HostFacts.portDelaySeconds(of: $0)) }).compactMapValues(\.self)
-            let unlinked = bridges.filter(HostFacts.hasLostUplink)
-            let hypervisor = host.hypervisor.status
-            let qemu = hypervisor.facts
-            var facts = NodeFacts(
-                node: node, apusVersion: ApusVersion.current, qemuVersion: qemu.version, acceleration: qemu.acceleration,
-                accelerationEvidence: qemu.evidence, machineTypes: qemu.machineTypes, cpuModels: qemu.cpuModels,
-                memoryTotalMiB: memory.total, memoryAvailableMiB: memory.available, bridges: bridges, disks: disks,
-                machinesRunning: await roster.askActive { await $0.local != nil }.values.count { $0 },
-                acceptsPostCopy: HostFacts.acceptsPostCopy(), bridgeDelays: delays.isEmpty ? nil : delays,
-                unlinkedBridges: unlinked.isEmpty ? nil : unlinked, isCompared: gate.mayStart,
-                layouts: HardwareLayout.allCases.map(\.rawValue), cpuFeatures: qemu.cpuFeatures, cpuVendor: host.cpu.vendor,
-                missingPackages: missing, memoryPromisedMiB: memory.promised)
-            facts.accelerationProblem = hypervisor.problem
-            facts.accelerations = hypervisor.isKVMWorking ? [.kvm, .tcg] : hypervisor.problem == nil ? [.tcg] : []
-            facts.cpuAddressBits = host.cpu.addressBits
-            facts.vhostNetProblem = hypervisor.isKVMWorking ? hypervisor.vhostNet.problem : nil
-            facts.networks = await tools.networks.reach()
-            facts.bridgeFaults = tools.networks.bridges.faults(of: allBridges)
-            for (name, reach) in facts.networks ?? [:] where reach.bridge.flatMap({ facts.bridgeFaults?[$0] })?.isOutage == true {
-                facts.networks?[name]?.isUnlinked = true
-            }
-            facts.certificateWarning = tools.certificateWarning.text.withLock { $0 }
-            facts.condition = await environment.condition.current(with: facts)
-            return facts
-        } catch { throw translate(error, while: "Reading the status of \(node)") }
+        let memory = try await memory()
+        let running = await roster.askActive { await $0.local != nil }.values.count { $0 }
+        var facts = await host.facts(
+            of: node, memory: memory, disks: storage.visibleDisks(), machinesRunning: running, networks: tools.networks)
+        facts.isCompared = gate.mayStart
+        facts.certificateWarning = tools.certificateWarning.text.withLock { $0 }
+        facts.condition = await environment.condition.current(with: facts)
+        return facts
     }
 
     nonisolated func nodeStatuses() async throws(APIError) -> [NodeStatus] {

@@ -48,9 +48,7 @@ package final class ReadinessMonitor: Sendable {
         guard let owner = state.machines[name].flatMap({ state.nodes[$0.owner] }), owner.presence == .up else {
             return ReadinessStatus(.notReady, "The node of \(name) is down or isolated.")
         }
-        if owner.name == local.node, let vm = local.roster[name] {
-            return await requiresResponse ? ReadinessCheck.runRequiringResponse(vm) : ReadinessCheck.run(vm)
-        }
+        if owner.name == local.node, let vm = local.roster[name] { return await vm.readiness(requiresResponse: requiresResponse) }
         guard let peer = local.peers.client(of: owner.name, waiting: .seconds(5)) else {
             return ReadinessStatus(.notReady, "\(name) is not running.")
         }

@@ -2,22 +2,30 @@ import ClusterAPI
 import ClusterModel
 import Executors
 import Foundation
-import NodeContext
 import NodeHost
 import SwitchoverFrames
-import VMProcess
 
 /// Runs the readiness check of a local VM. It takes no lock and at most about a second.
-enum ReadinessCheck {
+package struct ReadinessCheck: Sendable {
     /// A guest can report any number of addresses.
     private static let probeLimit = 4
 
-    static func run(_ vm: isolated some ManagedVM) async -> ReadinessStatus {
-        let name = vm.name
-        if vm.awaitsDependencies { return ReadinessStatus(.waiting, "\(name) is waiting for its dependencies.") }
-        guard let local = vm.local, await local.state == .running else { return ReadinessStatus(.notReady, "\(name) is not running.") }
+    private let name: VMName
+    private let local: LocalMachine?
+    private let readiness: MachinePolicy.Readiness?
+
+    /// - Parameters:
+    ///   - local: nil if the VM has no QEMU process.
+    ///   - readiness: The check in the policy of the VM.
+    package init(of name: VMName, _ local: LocalMachine?, readiness: MachinePolicy.Readiness?) {
+        (self.name, self.local, self.readiness) = (name, local, readiness)
+    }
+
+    /// Runs the check of the policy.
+    package func run(at now: Date) async -> ReadinessStatus {
+        guard let local, await local.state == .running else { return ReadinessStatus(.notReady, "\(name) is not running.") }
         let guest = await local.guestInfo
-        switch await vm.registry.state?.machines[name]?.policy?.readiness {
+        switch readiness {
         case nil: return ReadinessStatus(.ready, "\(name) is running.")
         case .agent:
             return guest.reportedAt == nil
@@ -25,23 +33,21 @@ enum ReadinessCheck {
                 : ReadinessStatus(.ready, "The guest agent of \(name) has responded.")
         case .delay(let seconds):
             // Only a VM that an older version started has no start time.
-            return vm.clock.wallTime.date.timeIntervalSince(guest.startedAt ?? .distantPast) < Double(seconds)
+            return now.timeIntervalSince(guest.startedAt ?? .distantPast) < Double(seconds)
                 ? ReadinessStatus(.notReady, "\(name) has been running for less than \(seconds) s.")
                 : ReadinessStatus(.ready, "\(name) has been running for at least \(seconds) s.")
         case .port(let port, let address): return await check(port, at: address, of: local.machine.definition, guest: guest)
         }
     }
 
-    /// Like ``run(_:)``, but the guest must respond. If its own check does not contact it, the criteria of a backup verification apply.
-    static func runRequiringResponse(_ vm: isolated some ManagedVM) async -> ReadinessStatus {
-        let name = vm.name
-        let status = await run(vm)
-        guard status.state == .ready else { return status }
-        switch await vm.registry.state?.machines[name]?.policy?.readiness {
+    /// Like ``run(at:)``, but the guest must respond. If its own check does not contact it, the criteria of a backup verification apply.
+    package func runRequiringResponse(at now: Date) async -> ReadinessStatus {
+        let status = await run(at: now)
+        guard status.state == .ready, let local else { return status }
+        switch readiness {
         case .agent, .port: return status
         case nil, .delay: break
         }
-        guard let local = vm.local else { return ReadinessStatus(.notReady, "\(name) is not running.") }
         let guest = await local.guestInfo
         if guest.reportedAt != nil { return ReadinessStatus(.ready, "The guest agent of \(name) has responded.") }
         let definition = local.machine.definition
@@ -53,16 +59,15 @@ enum ReadinessCheck {
                     + "set ready=port:ADDRESS/PREFIX:PORT at the primary site.")
     }
 
-    private static func check(
+    private func check(
         _ port: UInt16, at address: IPNetwork?, of definition: VMDefinition, guest: GuestInfo
     ) async -> ReadinessStatus {
-        let name = definition.name
         var probes: [GuestPortProbe] = []
         for adapter in definition.interfaces {
             guard let tap = definition.taps[adapter.name] else { continue }
             let reported = guest.interfaces.filter { $0.mac == adapter.mac }.flatMap(\.addresses)
             let known = reported + (adapter.addresses ?? []).filter { $0.length == 32 }
-            for ip in (address.map { [$0] } ?? known).filter({ !$0.isSix }).prefix(probeLimit) {
+            for ip in (address.map { [$0] } ?? known).filter({ !$0.isSix }).prefix(Self.probeLimit) {
                 let subnet = ip.length <= 30 ? ip.bounds.first : nil
                 probes.append(GuestPortProbe(tap: tap, mac: adapter.mac.bytes, address: ip.bytes, subnet: subnet, port: port))
             }

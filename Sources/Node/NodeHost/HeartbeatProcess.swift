@@ -6,14 +6,14 @@ import Synchronization
 import Watchdog
 
 /// This node's `apus-heartbeat`: its assignment, its process and its lease. The process keeps running when the service exits.
-final class HeartbeatProcess: Sendable {
+package final class HeartbeatProcess: Sendable {
     private let directory: HeartbeatDirectory
     private let arguments: [String]
     private let logger: Logger
     private let current: Mutex<HeartbeatAssignment?>
 
     /// Takes over the assignment of the previous service.
-    init(runtime: String, usesKernelDisks: Bool, logger: Logger) {
+    package init(runtime: String, usesKernelDisks: Bool, logger: Logger) {
         let directory = HeartbeatDirectory(runtime: runtime)
         self.directory = directory
         self.logger = logger
@@ -26,19 +26,19 @@ final class HeartbeatProcess: Sendable {
     }
 
     /// nil while the node writes no heartbeat.
-    var assignment: HeartbeatAssignment? { current.withLock { $0 } }
+    package var assignment: HeartbeatAssignment? { current.withLock { $0 } }
 
     /// Whether VMs may run without quorum now.
-    var lease: HeartbeatLease.State {
+    package var lease: HeartbeatLease.State {
         guard let assignment, let end = directory.guestLease.end else { return .unused }
         guard BootClock.now < end else { return .expired }
         return assignment.allowsIsolation ? .valid : .unused
     }
 
     /// Whether QEMU may be unresponsive only because it waits for a volume or was suspended.
-    var isStalled: Bool { assignment.map(directory.isStalled) == true || directory.areGuestsSuspended }
+    package var isStalled: Bool { assignment.map(directory.isStalled) == true || directory.areGuestsSuspended }
 
-    func assign(_ new: HeartbeatAssignment?) throws {
+    package func assign(_ new: HeartbeatAssignment?) throws {
         guard new != assignment else { return }
         try directory.assign(new)
         current.withLock { $0 = new }
@@ -47,7 +47,7 @@ final class HeartbeatProcess: Sendable {
     /// Starts the process if it has an assignment and is not running.
     ///
     /// - Parameter mayRestart: Whether an outdated process may be replaced. The lease can lapse meanwhile, so that needs quorum.
-    func keepRunning(mayRestart: Bool) async throws {
+    package func keepRunning(mayRestart: Bool) async throws {
         guard assignment != nil else { return }
         if let running = DetachedProgram.running(record: directory.processRecord) {
             guard mayRestart, running.isOutdated || running.arguments.dropFirst().filter({ !$0.isEmpty }) != arguments else { return }
@@ -59,19 +59,19 @@ final class HeartbeatProcess: Sendable {
     }
 
     /// Tells the process that this service pauses the VMs itself for the next second.
-    func renewServiceLease() throws {
+    package func renewServiceLease() throws {
         if assignment != nil { try directory.serviceLease.renew(until: BootClock.now + .seconds(1)) }
     }
 
     /// Tells the process that this service cannot pause the VMs. The process suspends them if their lease has expired.
-    func revokeServiceLease() throws {
+    package func revokeServiceLease() throws {
         if assignment != nil { try directory.serviceLease.renew(until: nil) }
     }
 
     /// Continues the guests that the process has suspended.
     ///
     /// - Parameter endForeign: Ends the VMs that belong to other nodes by now. It is called first.
-    func resumeGuests(after endForeign: @Sendable () async throws -> Void) async throws {
+    package func resumeGuests(after endForeign: @Sendable () async throws -> Void) async throws {
         guard directory.areGuestsSuspended else { return }
         try await endForeign()
         try directory.resumeGuests()

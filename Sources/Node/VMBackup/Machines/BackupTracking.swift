@@ -5,6 +5,7 @@ import Foundation
 import Logging
 import NBDClient
 import VMProcess
+import VMRuntime
 
 /// Finds the changes since the parent of a backup, and starts to track the changes after it (decision 0077).
 ///

@@ -5,8 +5,10 @@ import Foundation
 import Logging
 import NBDClient
 import NodeContext
+import NodeStorage
 import QEMU
 import VMProcess
+import VMRuntime
 
 /// Preserves the blocks that a guest overwrites during a backup, until the backup releases them.
 struct BackupSnapshot: Sendable {

@@ -7,13 +7,28 @@ import Heartbeat
 import Logging
 import Membership
 import NodeContext
+import NodeHost
 import NodeStorage
 import SCSI
 import SharedDisks
 
+/// What the ``HeartbeatSupervisor`` asks about the VMs of this node.
+package protocol LocalGuests: Sendable {
+    /// Whether any VM has a QEMU process.
+    var hasProcesses: Bool { get async }
+    /// Whether any guest may be executing instructions.
+    var mayBeExecuting: Bool { get async }
+    /// The definitions of the guests that run.
+    var runningGuests: [VMDefinition] { get async }
+    func facts() async throws(APIError) -> NodeFacts
+}
+
 /// Keeps the assignment of this node's `apus-heartbeat` in step with the configuration, and keeps the process running.
-actor HeartbeatSupervisor: MachinePart {
-    nonisolated let tools: MachineTools
+package actor HeartbeatSupervisor: NodeComponent {
+    package nonisolated let environment: NodeEnvironment
+    private let heartbeat: HeartbeatProcess
+    private let machines: any LocalGuests
+    private let storage: StorageAccess
     private let context: ClusterContext
     private let volumes: VolumeAccess
     private var plan = HeartbeatPlan()
@@ -23,14 +38,16 @@ actor HeartbeatSupervisor: MachinePart {
     /// Whether a guest that must be paused was still running in the previous round.
     private var wasPausePending = false
 
-    init(tools: MachineTools, context: ClusterContext, volumes: VolumeAccess) {
-        self.tools = tools
-        self.context = context
-        self.volumes = volumes
+    package init(
+        environment: NodeEnvironment, context: ClusterContext, heartbeat: HeartbeatProcess, machines: any LocalGuests,
+        storage: StorageAccess, volumes: VolumeAccess
+    ) {
+        (self.environment, self.context, self.heartbeat) = (environment, context, heartbeat)
+        (self.machines, self.storage, self.volumes) = (machines, storage, volumes)
     }
 
     /// Runs until it is cancelled.
-    func run() async {
+    package func run() async {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { repeat { await self.supervise() } while await pause(about: .milliseconds(250)) }
             group.addTask { repeat { await self.assessVMs() } while await pause(about: .seconds(1)) }
@@ -47,13 +64,13 @@ actor HeartbeatSupervisor: MachinePart {
             var assignment = await assignment(by: state)
             assignment?.hasQuorum = isCurrent && context.member.flatMap { state?.nodes[$0.nodeID]?.presence } == .up
             assignment?.condition = isCurrent ? .running : condition
-            try tools.heartbeat.assign(assignment)
+            try heartbeat.assign(assignment)
             if await isPauseOverdue() {
-                try tools.heartbeat.revokeServiceLease()
+                try heartbeat.revokeServiceLease()
             } else if gate.isFollowingQuorum {
-                try tools.heartbeat.renewServiceLease()
+                try heartbeat.renewServiceLease()
             }
-            try await tools.heartbeat.keepRunning(mayRestart: isCurrent)
+            try await heartbeat.keepRunning(mayRestart: isCurrent)
             problem = nil
         } catch {
             if problem != "\(error)" { logger.error("the storage heartbeat cannot be maintained", metadata: ["error": "\(error)"]) }
@@ -63,7 +80,7 @@ actor HeartbeatSupervisor: MachinePart {
 
     /// Whether a guest that must be paused has been running for two rounds. A QEMU whose main loop is blocked executes no `stop`.
     private func isPauseOverdue() async -> Bool {
-        let isPending = gate.hasLostQuorum ? await roster.askAll { await $0.mayBeExecuting }.values.contains(true) : false
+        let isPending = gate.hasLostQuorum ? await machines.mayBeExecuting : false
         defer { wasPausePending = isPending }
         return isPending && wasPausePending
     }
@@ -71,11 +88,11 @@ actor HeartbeatSupervisor: MachinePart {
     /// - Parameter state: nil if it is unknown. The last assignment then stays in force.
     private func assignment(by state: ClusterState?) async -> HeartbeatAssignment? {
         guard let member = context.member else { return nil }
-        let previous = tools.heartbeat.assignment
+        let previous = heartbeat.assignment
         guard let state, let own = state.nodes[member.nodeID], own.presence == .up else {
             // A node that was stopped or evicted has no VMs to protect, unless it was forced.
             let hasLeft = state == nil && (context.folder.isStopped || context.folder.eviction() != nil)
-            if hasLeft, await roster.askAll({ await $0.process != nil }).values.allSatisfy({ !$0 }) { return nil }
+            if hasLeft, await !machines.hasProcesses { return nil }
             return previous
         }
         guard let disks = plan.volumes(in: state)[own.id] else { return nil }
@@ -98,18 +115,18 @@ actor HeartbeatSupervisor: MachinePart {
 
     /// Finds out whether the VMs of a node without quorum would be better off on another node.
     private func assessVMs() async {
-        guard gate.openEpoch == nil, tools.heartbeat.assignment != nil else {
+        guard gate.openEpoch == nil, heartbeat.assignment != nil else {
             condition = .running
             return
         }
-        let guests = await roster.askAll { await $0.runningGuest }.values.compactMap(\.self)
+        let guests = await machines.runningGuests
         guard !guests.isEmpty else {
             condition = .idle
             return
         }
         let adapters = guests.flatMap(\.interfaces)
         do {
-            let facts = try await ownFacts()
+            let facts = try await machines.facts()
             condition = !adapters.isEmpty && adapters.allSatisfy(facts.isUnlinked) ? .networkLost : .running
         } catch {
             logger.warning("the links of the VM networks cannot be checked", metadata: ["error": "\(error)"])

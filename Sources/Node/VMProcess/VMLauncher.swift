@@ -1,14 +1,14 @@
 import CloudInitSeed
 import ClusterModel
+import ClusterRules
 import Foundation
 import Logging
 import NodeContext
 import NodeHost
-import NodeStorage
 import QEMU
 
 /// Starts the QEMU process of a VM, and manages what the process needs on the host: a user, disks, taps, filters and a cgroup.
-protocol VMLauncher: Sendable {
+package protocol VMLauncher: Sendable {
     /// Starts QEMU with stopped vCPUs.
     ///
     /// - Parameter origins: Makes the backups that the disks are restored from readable for QEMU's user, and returns their paths.
@@ -22,40 +22,52 @@ protocol VMLauncher: Sendable {
 }
 
 /// What to start.
-struct Launch: Sendable {
-    var machine: VirtualMachine
-    var folder: MachineFolder
-    var layout: HardwareLayout
-    var generationID: UUID?
-    var acceleration: Acceleration
+package struct Launch: Sendable {
+    package var machine: VirtualMachine
+    package var folder: MachineFolder
+    package var layout: HardwareLayout
+    package var generationID: UUID?
+    package var acceleration: Acceleration
     /// QEMU waits for a migration, and its taps are not attached to their bridges yet.
-    var isIncoming: Bool
+    package var isIncoming: Bool
     /// QEMU waits for a memory image. Unlike in a migration, this node already owns the VM.
-    var loadsMemory = false
+    package var loadsMemory: Bool
     /// The relay that receives the memory of a migration.
-    var relay: ReceivingRelay?
+    package var relay: ReceivingRelay?
+
+    package init(
+        machine: VirtualMachine, folder: MachineFolder, layout: HardwareLayout, generationID: UUID?, acceleration: Acceleration,
+        isIncoming: Bool, loadsMemory: Bool, relay: ReceivingRelay?
+    ) {
+        (self.machine, self.folder, self.layout, self.generationID) = (machine, folder, layout, generationID)
+        (self.acceleration, self.isIncoming, self.loadsMemory, self.relay) = (acceleration, isIncoming, loadsMemory, relay)
+    }
 }
 
 /// Launches QEMU on this host.
-struct QEMULauncher: VMLauncher, NodeComponent {
-    let environment: NodeEnvironment
+package struct QEMULauncher: VMLauncher, NodeComponent {
+    /// Opens the disks of a VM for a QEMU process that runs as the user.
+    package typealias OpenDisks =
+        @Sendable (VirtualMachine, MachineUser) async throws -> (disks: [String: DiskAttachment], firmwareVariables: DiskAttachment?)
+
+    package let environment: NodeEnvironment
     private let host: HostCapabilities
-    private let storage: StorageAccess
+    private let openDisks: OpenDisks
     private let networks: HostNetworks
     private let filters = SenderFilters()
     private let scopes = MachineScopes()
 
-    init(environment: NodeEnvironment, host: HostCapabilities, storage: StorageAccess, networks: HostNetworks) {
+    package init(environment: NodeEnvironment, host: HostCapabilities, networks: HostNetworks, openDisks: @escaping OpenDisks) {
         self.environment = environment
         self.host = host
-        self.storage = storage
+        self.openDisks = openDisks
         self.networks = networks
     }
 
-    func start(_ launch: Launch, origins: @Sendable (MachineUser) async throws -> [String: String]) async throws -> MachineProcess {
+    package func start(_ launch: Launch, origins: @Sendable (MachineUser) async throws -> [String: String]) async throws -> MachineProcess {
         let (machine, definition, folder) = (launch.machine, launch.machine.definition, launch.folder)
         let user = try await host.users.claim(folder, for: definition.id)
-        let attachments = try await storage.attachments(of: machine, for: user, images: registry.state?.images ?? [:])
+        let attachments = try await openDisks(machine, user)
         for index in definition.interfaces.indices {
             try await networks.makeTap(index, of: definition, for: user, isPlugged: !launch.isIncoming)
         }
@@ -90,12 +102,12 @@ struct QEMULauncher: VMLauncher, NodeComponent {
         return CloudInitSeed(of: original?.machine.definition ?? definition)
     }
 
-    func applyScope(to process: MachineProcess, of machine: VirtualMachine) async {
+    package func applyScope(to process: MachineProcess, of machine: VirtualMachine) async {
         let priority = await registry.state?.machines[machine.name]?.policy?.priority ?? .normal
         await scopes.apply(to: process, of: machine.definition, priority: priority, logger: logger)
     }
 
-    func filterSenders(of machine: VirtualMachine) async { await filterSenders(of: machine, hasNewTaps: false) }
+    package func filterSenders(of machine: VirtualMachine) async { await filterSenders(of: machine, hasNewTaps: false) }
 
     private func filterSenders(of machine: VirtualMachine, hasNewTaps: Bool) async {
         do { try await filters.keep(machine.definition, isNew: hasNewTaps) } catch {
@@ -109,7 +121,7 @@ struct QEMULauncher: VMLauncher, NodeComponent {
         }
     }
 
-    func cleanUp(after machine: VirtualMachine, in folder: MachineFolder) async {
+    package func cleanUp(after machine: VirtualMachine, in folder: MachineFolder) async {
         await removeAdapters(of: machine)
         await MachineProcess.endCompanions(in: folder)
         scopes.remove(machine.name)

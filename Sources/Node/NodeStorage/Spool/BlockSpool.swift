@@ -96,7 +96,7 @@ package actor BlockSpool {
     }
 
     /// Returns the offsets of the stored blocks, except those that are known to contain only zeros.
-    func dataOffsets(of disk: String) -> [UInt64] { slots[disk, default: [:]].compactMap { $0.value == .zero ? nil : $0.key } }
+    package func dataOffsets(of disk: String) -> [UInt64] { slots[disk, default: [:]].compactMap { $0.value == .zero ? nil : $0.key } }
 
     /// Releases all space. No read or write may be in progress.
     package func removeAll() { (segments, freeSlots, discardedSlots, slots) = ([], 0..<0, [], [:]) }
@@ -124,7 +124,7 @@ package actor BlockSpool {
 
     private static func padded(_ count: Int) -> Int { (count + blockBytes - 1) / blockBytes * blockBytes }
 
-    static func blocks(at offset: UInt64, count: Int) throws -> [Range<Int>] {
+    package static func blocks(at offset: UInt64, count: Int) throws -> [Range<Int>] {
         guard offset.isMultiple(of: UInt64(blockBytes)) else {
             throw ImageProblem("The spool", "received an unaligned request. Try again.")
         }
@@ -147,7 +147,7 @@ package actor BlockSpool {
 /// One disk in a spool, as a copy-before-write target. QEMU copies to it in clusters of one block.
 package struct SpooledDisk: ImageBytes {
     package let spool: BlockSpool
-    let name: String
+    package let name: String
     package let byteCount: UInt64
     package let blockByteCount = 512
 

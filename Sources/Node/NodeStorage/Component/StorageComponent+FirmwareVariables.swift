@@ -1,18 +1,26 @@
 import ClusterModel
+import DiskImages
 import Foundation
 import NodeContext
-import NodeStorage
 import QEMU
 
-/// Keeps the Secure Boot state in the UEFI variables consistent with the definition.
-extension MachinePart {
+/// Writes the UEFI variables of a VM, and keeps their Secure Boot state consistent with the definition.
+extension StorageComponent {
+    /// Writes the initial variables of a new VM.
+    package nonisolated func writeFirmwareVariables(to extent: Extent, of definition: VMDefinition) async throws {
+        let template = try await DiskImage.open(
+            UEFIFirmware(for: definition).variablesTemplatePath, unpackingIn: configuration.directories.state)
+        try await template.write(to: storage.bytes(of: [extent]))
+        if definition.hasSecureBoot { try await editVariables(in: extent) { try $0.trustKeysOf2023() } }
+    }
+
     /// The change to the variables of a VM that gets another definition; nil for none.
-    nonisolated func secureBootChange(from old: VMDefinition, to new: VMDefinition) async -> SecureBootChange? {
+    package nonisolated func secureBootChange(from old: VMDefinition, to new: VMDefinition) async -> SecureBootChange? {
         await SecureBootChange(from: old, to: new, canSwitch: registry.state?.hasLevel(ClusterState.outcomeLevel) == true)
     }
 
     /// Applies a change to the variables of a VM without a QEMU process. Safe to repeat after an interruption.
-    nonisolated func apply(_ change: SecureBootChange, toVariablesIn extent: Extent) async throws {
+    package nonisolated func apply(_ change: SecureBootChange, toVariablesIn extent: Extent) async throws {
         var template: FirmwareVariables?
         if change.enrollsDefaultKeys {
             template = try FirmwareVariables([UInt8](Data(contentsOf: URL(filePath: UEFIFirmware.trusted.variablesTemplatePath))))
@@ -25,7 +33,9 @@ extension MachinePart {
     }
 
     /// Makes each write of an edit durable before the next one. Nothing is written if the edit fails.
-    nonisolated func editVariables(in extent: Extent, _ edit: (inout FirmwareVariables) throws -> [FirmwareVariables.Change]) async throws {
+    private nonisolated func editVariables(
+        in extent: Extent, _ edit: (inout FirmwareVariables) throws -> [FirmwareVariables.Change]
+    ) async throws {
         let stored = try await storage.bytes(of: [extent])
         var bytes = try await stored.read(at: 0, count: Int(UEFIFirmware().variablesByteCount))
         var variables = try FirmwareVariables(bytes)

@@ -10,11 +10,12 @@ import NodeStorage
 import QEMU
 import VMMigration
 import VMProcess
+import VMRuntime
 
 /// Backs up a VM to files: its definition, and a raw image of each disk. Also tracks and cancels the backup job of a VM.
 enum FileBackup {
     static func backUp(_ vm: isolated some VMHandle, _ request: BackupRequest) async throws(APIError) -> MachineBackup {
-        try await backUp(vm, to: request.folder) { (progress) async throws(APIError) in try await backUp(vm, to: request.folder, progress) }
+        try await backUp(vm, to: request.folder) { () async throws(APIError) in try await writeFiles(vm, to: request.folder) }
     }
 
     /// Makes a backup, if there is none under way. It goes on when whoever asked for it is gone.
@@ -22,7 +23,7 @@ enum FileBackup {
     /// - Parameter plan: By which it is made, if it is.
     static func backUp(
         _ vm: isolated some VMHandle, to folder: String, by plan: BackupPlanName? = nil,
-        _ work: @escaping @Sendable (DiskProgress) async throws(APIError) -> MachineBackup
+        _ work: @escaping @Sendable () async throws(APIError) -> MachineBackup
     ) async throws(APIError) -> MachineBackup {
         if let other = job(of: vm), let target = other.detail as? Target {
             // A new leader repeats the request.
@@ -47,7 +48,9 @@ enum FileBackup {
     }
 
     /// Returns the running backup of a VM.
-    static func job(of vm: isolated some VMHandle) -> Job? { vm.tools.environment.jobs.running(.backup, subject: vm.name.rawValue).first }
+    private static func job(of vm: isolated some VMHandle) -> Job? {
+        vm.tools.environment.jobs.running(.backup, subject: vm.name.rawValue).first
+    }
 
     static func cancelBackup(_ vm: isolated some VMHandle) async throws(APIError) {
         guard let backup = job(of: vm), let target = backup.detail as? Target else {
@@ -68,10 +71,10 @@ enum FileBackup {
     }
 
     private static func run(
-        _ vm: isolated some VMHandle, _ target: Target, _ work: @Sendable (DiskProgress) async throws(APIError) -> MachineBackup
+        _ vm: isolated some VMHandle, _ target: Target, _ work: @Sendable () async throws(APIError) -> MachineBackup
     ) async throws(APIError) -> MachineBackup {
         do throws(APIError) {
-            let backup = try await work(DiskProgress())
+            let backup = try await work()
             vm.note { $0.backup = nil }
             return backup
         } catch {
@@ -100,13 +103,9 @@ enum FileBackup {
             vm.name, "The backup of \(vm.name) to \(folder) failed because the node service on \(vm.node) stopped. \(rest)", .warning)
     }
 
-    private static func backUp(
-        _ vm: isolated some VMHandle, to folder: String, _ progress: DiskProgress
-    ) async throws(APIError) -> MachineBackup {
+    private static func writeFiles(_ vm: isolated some VMHandle, to folder: String) async throws(APIError) -> MachineBackup {
         let date = Date()
-        let files = try await vm.withOperationLock(for: .backUp, copyingAs: .backup) { () async throws(APIError) in
-            vm.copies.progress = progress
-            defer { if vm.copies.progress === progress { vm.copies.progress = nil } }
+        let files = try await vm.withOperationLock(for: .backUp, copyingAs: .backup, while: "Backing up \(vm.name)") { progress in
             let machine = vm.local?.machine ?? vm.stored.machine
             let files = BackupFiles(of: machine.definition, in: folder)
             do {
@@ -124,7 +123,7 @@ enum FileBackup {
                 }
             } catch {
                 await files.discard()
-                throw vm.translate(error, while: "Backing up \(vm.name)")
+                throw error
             }
             return files
         }

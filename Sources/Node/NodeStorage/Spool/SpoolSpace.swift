@@ -4,7 +4,6 @@ import ClusterRules
 import DiskImages
 import Foundation
 import NodeContext
-import NodeStorage
 import Synchronization
 
 /// Provides the segments of a ``BlockSpool``: from the system disk within the ``SpoolBudget``, and then from volumes.
@@ -35,14 +34,6 @@ package struct SpoolSpace: NodeComponent {
     package init(environment: NodeEnvironment, storage: StorageAccess, volumes: [DiskID], content: String, remedy: String? = nil) {
         (self.environment, self.storage, self.volumes) = (environment, storage, volumes)
         (self.content, self.remedy) = (content, remedy)
-    }
-
-    /// Creates the space for a replication cycle.
-    package init(vm: any SiteHandle, machine: VirtualMachine) {
-        self.init(
-            environment: vm.environment, storage: vm.storage, volumes: machine.disks,
-            content: "the changed blocks of \(machine.name), which writes faster than its changes can be sent",
-            remedy: "increase the bandwidth")
     }
 
     /// The space that the system disk can provide now.

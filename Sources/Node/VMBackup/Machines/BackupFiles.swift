@@ -101,8 +101,3 @@ final class BackupFiles: Sendable {
         }
     }
 }
-
-extension MachineBackup {
-    /// Whether the definition has its final name, which it gets last.
-    package func isComplete() async throws -> Bool { try await FileCalls(about: definition).run { access(definition, F_OK) == 0 } }
-}

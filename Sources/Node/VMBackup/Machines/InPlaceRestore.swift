@@ -2,13 +2,12 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Foundation
-import Logging
 import MachineRules
-import Membership
 import NodeContext
 import NodeStorage
 import Restic
 import VMDefinitions
+import VMRuntime
 
 /// Restores a backup over an existing VM (decision 0089).
 ///
@@ -66,7 +65,7 @@ struct InPlaceRestore: Sendable {
             throw service.error(.refused, "\(name) was renamed or deleted during the restore.")
         }
         do { try state.checkInPlaceRestore(of: name) } catch { throw service.error(.refused, "\(error)") }
-        if let obstacle = try await service.controller(of: name).obstacle(to: .delete) { throw service.error(.refused, obstacle) }
+        if let obstacle = try await service.handle(of: name).obstacle(to: .delete) { throw service.error(.refused, obstacle) }
         let staging = stagingName
         if let conflict = macConflict(of: definition, among: state.machines.values.map(\.machine).filter { $0.name != staging }) {
             throw service.error(
@@ -75,7 +74,7 @@ struct InPlaceRestore: Sendable {
     }
 
     func run() async throws -> VMStatus {
-        let staging = try await service.maker.create(stagingName, from: backup, volume: volume, isLazy: starts, isStaging: true).machine
+        let staging = try await service.create(stagingName, from: backup, volume: volume, isLazy: starts, isStaging: true).machine
         let isCanceled = Job.current?.refuseCancellation(because: "The disks are being replaced.") == false
         return try await toItsEnd { () async throws -> VMStatus in
             guard !isCanceled else {
@@ -96,58 +95,8 @@ struct InPlaceRestore: Sendable {
 
     private func switchOver(to staging: VirtualMachine) async throws {
         try await check()
-        let (vm, source) = (try service.controller(of: name), try service.controller(of: staging.name))
-        try await withLock(of: source) {
-            if await vm.needsPowerOff { try await vm.stop(force: true) }
-            try await withLock(of: vm) { try await exchangeDisks(of: vm, with: staging.definition) }
-            try await source.forget()
-        }
-    }
-
-    /// Both VMs lose their disks, so the admission rule of a deletion applies.
-    private func withLock(of vm: isolated some VMHandle, _ body: @Sendable () async throws -> Void) async throws {
-        try await vm.withOperationLock(for: .delete) { () async throws(APIError) in
-            guard vm.local == nil else { throw vm.error(.refused, "\(vm.name) was started during the restore.") }
-            do { try await body() } catch { throw vm.translate(error, while: "Restoring \(name)") }
-        }
-    }
-
-    private func exchangeDisks(of vm: isolated some VMHandle, with staging: VMDefinition) async throws {
-        var restored = staging
-        (restored.name, restored.id, restored.cloudInit) = (name, definition.id, definition.cloudInit)
-        restored.isTemplate = vm.stored.machine.definition.isTemplate ?? definition.isTemplate
-        // Tags grant access and select backup plans, so a restore must not roll them back.
-        restored.tags = vm.stored.machine.definition.tags
-        for (index, adapter) in zip(restored.interfaces.indices, definition.interfaces) {
-            restored.interfaces[index].mac = adapter.mac
-            restored.interfaces[index].addresses = adapter.addresses
-        }
-        let note =
-            "\(name) was restored in place from backup \(backup.kept.summary). "
-            + "The deleted VM \(staging.id.uuidString.lowercased()) has the replaced disks."
-        let commands: [ClusterCommand] = [
-            .stopMachine(machine: name), .changeBackups(change: .restoreInPlace(definition: restored, staging: staging.id, note: note)),
-        ]
-        let checks = await vm.registry.state?.addressChecks(of: name) ?? []
-        try await Deletion.enforceLimit(vm)
-        await LiveRestore.endShowing(vm)
-        vm.copies.restoring = Restoring()
-        vm.copies.revision += 1
         // A live restore is complete only when the VM has started.
-        try await Job.completing(starts ? nil : Endpoints.restoreInPlace.description, subject: name) {
-            try await vm.registry.settle(commands + checks, if: [], requestedBy: vm.requester) { state in
-                state.deletedMachines?.contains { $0.machine.definition.id == staging.id } == true
-            }
-        }
-        // The new extents also invalidate the change tracking of backups and replication.
-        try await vm.refreshStored()
-        vm.copies.revision += 1
-        do { _ = try await vm.allocator.change(.tidy(machine: name)) } catch {
-            vm.log("failed to rename the extents, will retry later", error, .info)
-        }
+        try await DiskExchange(restoring: definition, from: backup.kept, staging: staging.definition, completesTask: !starts).run(
+            on: service)
     }
-}
-
-extension VMHandle {
-    fileprivate var needsPowerOff: Bool { process != nil || stored.shouldRun }
 }

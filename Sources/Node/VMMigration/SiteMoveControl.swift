@@ -3,7 +3,6 @@ import ClusterModel
 import Foundation
 import MigrationRules
 import Synchronization
-import VMMigration
 
 /// The progress and the cancellation of one outgoing move.
 package final class SiteMoveControl: Sendable {

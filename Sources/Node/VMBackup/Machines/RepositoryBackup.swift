@@ -14,13 +14,14 @@ import Restic
 import VMDefinitions
 import VMMigration
 import VMProcess
+import VMRuntime
 
 /// Backs up a VM incrementally to the repository of a backup plan.
 enum RepositoryBackup {
     /// - Parameter repository: That of the plan.
     static func backUp(_ vm: isolated some VMHandle, by plan: BackupPlanName, to repository: ResticRepository) async throws(APIError) {
-        _ = try await FileBackup.backUp(vm, to: repository.location, by: plan) { (progress) async throws(APIError) in
-            let outcome = await Result { () async throws(APIError) in try await add(vm, to: repository, by: plan, progress) }
+        _ = try await FileBackup.backUp(vm, to: repository.location, by: plan) { () async throws(APIError) in
+            let outcome = await Result { () async throws(APIError) in try await add(vm, to: repository, by: plan) }
             await record(vm, outcome, by: plan)
             _ = try outcome.get()
             return MachineBackup(node: vm.node, definition: repository.location, images: [:])
@@ -62,11 +63,9 @@ enum RepositoryBackup {
     }
 
     private static func add(
-        _ vm: isolated some VMHandle, to repository: ResticRepository, by plan: BackupPlanName, _ progress: DiskProgress
+        _ vm: isolated some VMHandle, to repository: ResticRepository, by plan: BackupPlanName
     ) async throws(APIError) -> Made {
-        try await vm.withOperationLock(for: .backUp, copyingAs: .scheduledBackup) { () async throws(APIError) in
-            vm.copies.progress = progress
-            defer { if vm.copies.progress === progress { vm.copies.progress = nil } }
+        try await vm.withOperationLock(for: .backUp, copyingAs: .scheduledBackup, while: "Backing up \(vm.name)") { progress in
             let machine = vm.local?.machine ?? vm.stored.machine
             var definition = machine.definition
             // What was in its CD-ROM drives belongs to the cluster and not to the machine.
@@ -76,45 +75,43 @@ enum RepositoryBackup {
             let text = VMDefinitionFile.backupYAML(of: definition)
             let protection = await vm.registry.state.flatMap { ProtectionSettings(of: machine.definition.id, in: $0) }
             let allowsSparseLayout = await vm.registry.state?.hasLevel(ClusterState.recoveryLevel) == true
+            try FileManager.default.createDirectory(
+                atPath: vm.configuration.directories.runtime + "/backups", withIntermediateDirectories: true)
+            let last = try await parentBackup(vm, of: definition.id, in: repository, at: place)
+            let add = { @Sendable [definition] (source: Source) async throws in
+                let date = Date()
+                var variables: [UInt8]?
+                if let extent = machine.firmwareVariables {
+                    variables = try await vm.storage.bytes(of: [extent]).read(at: 0, count: Int(extent.byteCount))
+                }
+                let count = try await repository.add(
+                    source.disks, after: last, changes: source.changes,
+                    overwritten: { await source.spools[$0]?.overwrittenRanges() ?? [] }, allowsSparseLayout: allowsSparseLayout,
+                    bitmap: source.bitmap, definition: text, variables: variables, protection: protection,
+                    of: definition, asOf: date, by: plan, at: place
+                ) { progress.advance(to: $0) }
+                vm.logger.info(
+                    "backup completed", metadata: ["vm": "\(definition.name)", "plan": "\(plan)", "read": "\(count >> 20) MiB"])
+                return Made(date: date, unfrozen: source.unfrozen)
+            }
+            // If QEMU has ended since the backup began, the backup is canceled and no longer has the lock.
+            try Task.checkCancellation()
+            guard let local = vm.local, !definition.disks.isEmpty else {
+                let tracking = try await BackupTracking.begin(vm, for: plan, since: last?.bitmap)
+                return try await exportStopped(vm, machine, at: place) { source in
+                    var source = source
+                    (source.changes, source.bitmap) = (tracking.saved, tracking.bitmap)
+                    return try await add(source)
+                }
+            }
             do {
-                try FileManager.default.createDirectory(
-                    atPath: vm.configuration.directories.runtime + "/backups", withIntermediateDirectories: true)
-                let last = try await parentBackup(vm, of: definition.id, in: repository, at: place)
-                let add = { @Sendable [definition] (source: Source) async throws in
-                    let date = Date()
-                    var variables: [UInt8]?
-                    if let extent = machine.firmwareVariables {
-                        variables = try await vm.storage.bytes(of: [extent]).read(at: 0, count: Int(extent.byteCount))
-                    }
-                    let count = try await repository.add(
-                        source.disks, after: last, changes: source.changes,
-                        overwritten: { await source.spools[$0]?.overwrittenRanges() ?? [] }, allowsSparseLayout: allowsSparseLayout,
-                        bitmap: source.bitmap, definition: text, variables: variables, protection: protection,
-                        of: definition, asOf: date, by: plan, at: place
-                    ) { progress.advance(to: $0) }
-                    vm.logger.info(
-                        "backup completed", metadata: ["vm": "\(definition.name)", "plan": "\(plan)", "read": "\(count >> 20) MiB"])
-                    return Made(date: date, unfrozen: source.unfrozen)
-                }
-                // If QEMU has ended since the backup began, the backup is canceled and no longer has the lock.
+                return try await exportRunning(vm, local, for: plan, since: last?.bitmap, keepsAllBlocks: false, add)
+            } catch let error as NBDReaderError where error == .released {
+                // restic also reads an unchanged piece if the repository has lost its data.
                 try Task.checkCancellation()
-                guard let local = vm.local, !definition.disks.isEmpty else {
-                    let tracking = try await BackupTracking.begin(vm, for: plan, since: last?.bitmap)
-                    return try await exportStopped(vm, machine, at: place) { source in
-                        var source = source
-                        (source.changes, source.bitmap) = (tracking.saved, tracking.bitmap)
-                        return try await add(source)
-                    }
-                }
-                do {
-                    return try await exportRunning(vm, local, for: plan, since: last?.bitmap, keepsAllBlocks: false, add)
-                } catch let error as NBDReaderError where error == .released {
-                    // restic also reads an unchanged piece if the repository has lost its data.
-                    try Task.checkCancellation()
-                    vm.logger.warning("repeating a backup because restic needs a released block", metadata: ["vm": "\(vm.name)"])
-                    return try await exportRunning(vm, local, for: plan, since: last?.bitmap, keepsAllBlocks: true, add)
-                }
-            } catch { throw vm.translate(error, while: "Backing up \(vm.name)") }
+                vm.logger.warning("repeating a backup because restic needs a released block", metadata: ["vm": "\(vm.name)"])
+                return try await exportRunning(vm, local, for: plan, since: last?.bitmap, keepsAllBlocks: true, add)
+            }
         }
     }
 

@@ -2,11 +2,10 @@ import ClusterAPI
 import ClusterModel
 import DiskImages
 import NodeContext
-import NodeStorage
 
-extension MachinePart {
+extension StorageComponent {
     /// The bytes of an image that the cluster keeps.
-    nonisolated func storedImage(named text: String) async throws -> StoredBytes {
+    package nonisolated func storedImage(named text: String) async throws -> StoredBytes {
         let name: ImageName
         do { name = try ImageName(text) } catch {
             throw self.error(

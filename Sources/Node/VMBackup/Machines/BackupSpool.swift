@@ -1,5 +1,6 @@
 import DiskImages
 import Logging
+import NodeStorage
 
 /// The copy-before-write target of one disk during a backup.
 ///

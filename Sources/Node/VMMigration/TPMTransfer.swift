@@ -1,11 +1,9 @@
 import ClusterModel
 import Foundation
 import Logging
-import Membership
 import NodeContext
 import NodeStorage
 import QEMU
-import VMMigration
 import VMProcess
 
 /// Moves the TPM state of a VM that was migrated to this node onto its volume.
@@ -13,15 +11,16 @@ package enum TPMTransfer {
     /// Brings what a machine's TPM has kept on this node so far to its volume, where it keeps everything from then on. Safe to repeat.
     ///
     /// Only once the machine is this node's. A machine runs also when that fails: its TPM works, and this is done at the next look.
-    package static func settleTPM(_ vm: isolated some VMHandle, _ local: LocalMachine) async {
+    package static func settleTPM(_ node: some StorageComponent, _ local: LocalMachine) async {
         guard local.machine.definition.hasTPM, await local.mayNeed(.settledTPM) else { return }
         var tpm: IncomingTPM?
         do {
-            tpm = try await connect(vm, local)
-            if let tpm { try await moveState(vm, local, tpm) }
+            tpm = try await connect(node, local)
+            if let tpm { try await moveState(node, local, tpm) }
             await local.note(.settledTPM, isMet: true)
         } catch {
-            vm.logger.error("failed to save the TPM state to the volume", metadata: ["vm": "\(vm.name)", "reason": "\(error)"])
+            node.logger.error(
+                "failed to save the TPM state to the volume", metadata: ["vm": "\(local.machine.name)", "reason": "\(error)"])
         }
         await tpm?.close()
     }
@@ -29,42 +28,42 @@ package enum TPMTransfer {
     /// Connects to the TPM's storage daemon, and that to the volume, before the guest is paused. It writes nothing.
     ///
     /// - Returns: nil if the VM has no TPM, and after a failure. `settleTPM` then repeats these steps.
-    static func prepare(_ vm: isolated some VMHandle, _ local: LocalMachine) async -> IncomingTPM? {
+    package static func prepare(_ node: some StorageComponent, _ local: LocalMachine) async -> IncomingTPM? {
         var tpm: IncomingTPM?
         do {
-            tpm = try await connect(vm, local)
-            if let tpm { try await openVolume(vm, local, tpm) }
+            tpm = try await connect(node, local)
+            if let tpm { try await openVolume(node, local, tpm) }
             try await tpm?.stageSwitch()
             return tpm
         } catch {
-            vm.log("failed to open the volume for the TPM", error)
+            node.logger.warning("failed to open the volume for the TPM", metadata: ["vm": "\(local.machine.name)", "error": "\(error)"])
             await tpm?.close()
             return nil
         }
     }
 
-    private static func connect(_ vm: isolated some VMHandle, _ local: LocalMachine) async throws -> IncomingTPM? {
+    private static func connect(_ node: some StorageComponent, _ local: LocalMachine) async throws -> IncomingTPM? {
         guard let variables = local.machine.firmwareVariables else { return nil }
-        return try await IncomingTPM.connect(in: local.process.folder, logger: vm.logger) { [storage = vm.storage] byteCount in
+        return try await IncomingTPM.connect(in: local.process.folder, logger: node.logger) { [storage = node.storage] byteCount in
             try await storage.readWithoutLease(variables, at: MachineTPM.stateOffset, count: byteCount)
         }
     }
 
-    private static func openVolume(_ vm: isolated some VMHandle, _ local: LocalMachine, _ tpm: IncomingTPM) async throws {
-        try await tpm.openVolume { [registry = vm.registry, storage = vm.storage] in
-            let images = await registry.state?.images ?? [:]
-            let attachments = try await storage.attachments(of: local.machine, for: local.process.user, images: images)
+    private static func openVolume(_ node: some StorageComponent, _ local: LocalMachine, _ tpm: IncomingTPM) async throws {
+        try await tpm.openVolume {
+            let attachments = try await node.attachments(of: local.machine, for: local.process.user)
             guard let attachment = attachments.firmwareVariables else { throw CommandLineError.noFirmwareVariables(local.machine.name) }
             return attachment
         }
     }
 
-    private static func moveState(_ vm: isolated some VMHandle, _ local: LocalMachine, _ tpm: IncomingTPM) async throws {
+    private static func moveState(_ node: some StorageComponent, _ local: LocalMachine, _ tpm: IncomingTPM) async throws {
         if let variables = local.machine.firmwareVariables, try await !tpm.usesVolume {
-            try await openVolume(vm, local, tpm)
-            let bytes = try await vm.storage.bytes(of: [variables])
+            try await openVolume(node, local, tpm)
+            let bytes = try await node.storage.bytes(of: [variables])
             if let blocks = try await tpm.pendingWrite() {
-                vm.logger.info("writing the TPM state to the volume", metadata: ["vm": "\(vm.name)", "bytes": "\(blocks.count)"])
+                node.logger.info(
+                    "writing the TPM state to the volume", metadata: ["vm": "\(local.machine.name)", "bytes": "\(blocks.count)"])
                 try await bytes.write(blocks, at: MachineTPM.stateOffset)
             }
             // An interrupted attempt may have written the state without a flush.

@@ -1,0 +1,37 @@
+import ClusterModel
+import ClusterRules
+import QEMU
+
+extension HostCapabilities {
+    /// The facts of a node that describe its host: QEMU, the CPU, memory, packages and networks.
+    package func facts(
+        of node: NodeName, memory: HostMemory, disks: [DiskID], machinesRunning: Int, networks: HostNetworks
+    ) async -> NodeFacts {
+        let missing = HostFacts.missingPackages()
+        let allBridges = HostFacts.bridges()
+        let bridges = allBridges.filter { !NetworkPlan.isOwn($0) }
+        let delays = Dictionary(uniqueKeysWithValues: bridges.map { ($0, HostFacts.portDelaySeconds(of: $0)) }).compactMapValues(\.self)
+        let unlinked = bridges.filter(HostFacts.hasLostUplink)
+        let hypervisor = self.hypervisor.status
+        let qemu = hypervisor.facts
+        var facts = NodeFacts(
+            node: node, apusVersion: ApusVersion.current, qemuVersion: qemu.version, acceleration: qemu.acceleration,
+            accelerationEvidence: qemu.evidence, machineTypes: qemu.machineTypes, cpuModels: qemu.cpuModels,
+            memoryTotalMiB: memory.total, memoryAvailableMiB: memory.available, bridges: bridges, disks: disks,
+            machinesRunning: machinesRunning,
+            acceptsPostCopy: HostFacts.acceptsPostCopy(), bridgeDelays: delays.isEmpty ? nil : delays,
+            unlinkedBridges: unlinked.isEmpty ? nil : unlinked,
+            layouts: HardwareLayout.allCases.map(\.rawValue), cpuFeatures: qemu.cpuFeatures, cpuVendor: cpu.vendor,
+            missingPackages: missing, memoryPromisedMiB: memory.promised)
+        facts.accelerationProblem = hypervisor.problem
+        facts.accelerations = hypervisor.isKVMWorking ? [.kvm, .tcg] : hypervisor.problem == nil ? [.tcg] : []
+        facts.cpuAddressBits = cpu.addressBits
+        facts.vhostNetProblem = hypervisor.isKVMWorking ? hypervisor.vhostNet.problem : nil
+        facts.networks = await networks.reach()
+        facts.bridgeFaults = networks.bridges.faults(of: allBridges)
+        for (name, reach) in facts.networks ?? [:] where reach.bridge.flatMap({ facts.bridgeFaults?[$0] })?.isOutage == true {
+            facts.networks?[name]?.isUnlinked = true
+        }
+        return facts
+    }
+}

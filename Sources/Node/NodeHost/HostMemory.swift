@@ -1,0 +1,29 @@
+import ClusterModel
+
+/// What this host's memory is promised to. A guest gets its memory from the kernel when it first touches it, hours after it was started, so what is free
+/// now says little about what will be.
+package struct HostMemory {
+    /// MiB, as all of these.
+    package var total: Int
+    /// What the machines that run here were promised, with what QEMU itself needs.
+    package var promised: Int
+    /// What a new machine can have.
+    package var available: Int
+
+    /// Kept for the host itself: the kernel's caches, the services, a backup.
+    private static func reserve(of total: Int) -> Int { min(max(total / 32, 256), 4_096) }
+
+    /// Reads the memory of the host.
+    ///
+    /// - Parameters:
+    ///   - commitments: The memory that is committed to each VM, and the ID of its QEMU process if it has one.
+    ///   - percent: The share of the host's memory that may be committed.
+    package init(commitments: [(mebibytes: Int, process: Int32?)], percent: Int) throws {
+        let host = try HostFacts.memoryMiB()
+        let untouched = commitments.reduce(0) { $0 + max($1.mebibytes - Int(($1.process.flatMap(HostFacts.residentBytes) ?? 0) >> 20), 0) }
+        let extra = host.total * (percent - MemoryPromise.usual) / 100
+        total = host.total
+        promised = commitments.reduce(0) { $0 + $1.mebibytes }
+        available = max(host.available - untouched - Self.reserve(of: host.total) + extra, 0)
+    }
+}

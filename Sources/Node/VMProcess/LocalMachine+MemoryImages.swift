@@ -1,0 +1,56 @@
+import ClusterAPI
+import ClusterModel
+import DiskImages
+import Executors
+import MachineRules
+import MigrationRules
+import NodeContext
+import QEMU
+import QMP
+
+/// Transfers the memory of a guest to and from a disk. QEMU treats the transfer as a migration through a local socket.
+extension LocalMachine {
+    /// Loads an image into a QEMU that waits for a migration, and verifies it. The guest remains stopped.
+    package nonisolated func loadMemory(_ image: MemoryImage, from source: any ImageBytes, _ progress: DiskProgress) async throws {
+        try await monitor.execute(.migrateIncoming(at: "unix:" + memorySocket))
+        try await StoredStream(byteCount: image.byteCount, checksum: image.checksum)
+            .send(from: source, to: memorySocket) { progress.advance(to: $0) }
+        let end = ContinuousClock.now + .seconds(60)
+        while try await arrival() != .received {
+            guard ContinuousClock.now < end else { throw APIError(.timeout, "QEMU did not load the memory within 60 s.") }
+            try await Task.sleep(for: .milliseconds(10))
+        }
+    }
+
+    /// Writes the memory of a stopped guest. Its disks are inactive afterward.
+    package nonisolated func saveMemory(to target: any ImageBytes, _ progress: DiskProgress) async throws -> StoredStream {
+        // Earlier migrations leave settings behind that need a QEMU at the other end.
+        let unwanted: [QMPMigrationCapability] = [
+            .returnPath, .pauseBeforeSwitchover, .multifd, .postcopyRAM, .postcopyPreempt, .dirtyBitmaps, .xbzrle, .autoConverge,
+        ]
+        try await monitor.execute(.migrateSetCapabilities(Dictionary(uniqueKeysWithValues: unwanted.map { ($0, false) })))
+        try await monitor.execute(
+            .migrateSetParameters(QMPMigrationParameters(maxBandwidthBytesPerSecond: 1 << 40, tlsCredentials: "")))
+        let stream = try await StoredStream.receive(
+            at: memorySocket, from: process.user.userID, into: target, progress: { progress.advance(to: $0) },
+            connect: { _ = try await monitor.execute(.migrate(to: "unix:" + memorySocket)) })
+        let result = try await memoryTransferOutcome()
+        guard result.status == .completed else {
+            throw APIError(.failed, "QEMU failed to save the memory: \(result.errorText ?? "check the QEMU log").")
+        }
+        return stream
+    }
+
+    /// Waits until QEMU has ended a transfer whose socket is closed.
+    package nonisolated func memoryTransferOutcome() async throws -> QMPMigrationInfo {
+        let end = ContinuousClock.now + .seconds(30)
+        while true {
+            let info = try await monitor.execute(.queryMigrate)
+            if info.status.isFinal || info.status == .notStarted, try await condition() != .switchingOver { return info }
+            guard ContinuousClock.now < end else { throw APIError(.timeout, "QEMU did not end the memory transfer within 30 s.") }
+            try await Task.sleep(for: .milliseconds(10))
+        }
+    }
+
+    private nonisolated var memorySocket: String { process.folder.file("saved.sock") }
+}
