@@ -36,7 +36,7 @@ help:
 	@echo "make bench-publish write the newest run, or RESULTS=file, to Docs/performance.md and README.md"
 	@echo "make package  build packages for this Debian release in build-packages/; DEBIAN=trixie selects another release, BIN=directory uses prebuilt programs"
 	@echo "make repository add those packages to a signed apt repository in build-repository/; SIGNING_KEY=id uses your own GnuPG key"
-	@echo "make docs     generate Docs/commands.md from the help of apus"
+	@echo "make docs     generate Docs/commands.md from the help of apus, and the API field descriptions from doc comments"
 
 setup:
 	@Lab/setup.sh
@@ -56,6 +56,7 @@ format:
 	$(SWIFT) format --in-place --parallel --recursive $(SOURCES)
 
 docs: build
+	Lab/api-descriptions.py
 	Packaging/command-reference .build/debug/apus >Docs/commands.md
 
 lint:

@@ -43,8 +43,8 @@ check_web() { tsc -p Web || status=1; }
 check_python() {
   import_agent | flake8 --max-line-length 140 --extend-ignore E302,E305,E401 --show-source --stdin-display-name AgentScript - || status=1
   (cd Ansible && flake8 . && mypy --no-error-summary .) || status=1
-  flake8 --config Bench/setup.cfg Bench Lab/build-progress.py Tests/Manuals Tests/Runner || status=1
-  mypy --no-error-summary --config-file Bench/setup.cfg Bench Lab/build-progress.py Tests/Manuals Tests/Runner || status=1
+  flake8 --config Bench/setup.cfg Bench Lab/*.py Tests/Manuals Tests/Runner || status=1
+  mypy --no-error-summary --config-file Bench/setup.cfg Bench Lab/*.py Tests/Manuals Tests/Runner || status=1
 }
 
 check_shell() {
@@ -54,6 +54,7 @@ check_shell() {
 }
 
 check_docs() {
+  Lab/api-descriptions.py --check || status=1
   Bench/publish.py --check || status=1
   Lab/test.sh --check-manual || status=1
 }

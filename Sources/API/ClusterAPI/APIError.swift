@@ -27,8 +27,9 @@ public struct APIError: Error, Hashable, Sendable, Codable, CustomStringConverti
         case timeout
     }
     public var code: Code
+    /// Description of the error and what to do.
     public var message: String
-    /// The node that says so.
+    /// Node that reported the error.
     public var node: NodeName?
 
     public init(_ code: Code, _ message: String, node: NodeName? = nil) {

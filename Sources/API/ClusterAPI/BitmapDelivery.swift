@@ -6,6 +6,7 @@ public struct BitmapDelivery: Hashable, Sendable, Codable {
     public var disk: String
     /// The position of the chunk in the image.
     public var offset: Int
+    /// A chunk of a qcow2 image, in Base64.
     public var bytes: Data
     public var isLast: Bool
 

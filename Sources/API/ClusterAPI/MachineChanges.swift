@@ -2,13 +2,14 @@ import ClusterModel
 import Foundation
 
 public struct ChangeMachineRequest: Hashable, Sendable, Codable {
-    /// What the machine is to be. A disk that is left out stays on its volume, and comes back when it is named again.
+    /// The new definition. An omitted disk is detached: it stays on its volume, and you can attach it again by its name.
     public var definition: VMDefinition
-    /// What it was when whoever asks looked at it: if somebody changed it since, nothing is changed. Nil: whatever it was.
+    /// The definition that your change is based on. If the VM has changed since then, the request changes nothing. Absent to skip this
+    /// check.
     public var basis: VMDefinition?
-    /// A policy that is applied together with the definition; nil keeps the policy.
+    /// A high availability policy. The request applies both the definition and the policy, or neither. Absent to keep the policy.
     public var policy: MachinePolicy?
-    /// The revision that ``policy`` is based on.
+    /// The revision that the policy is based on. If the policy has changed since then, the request changes nothing.
     public var policyRevision: Revision?
     public init(definition: VMDefinition, basis: VMDefinition?) {
         self.definition = definition
@@ -20,9 +21,9 @@ public struct ChangeMachineRequest: Hashable, Sendable, Codable {
 public struct DeletedMachineStatus: Hashable, Sendable, Codable {
     public var definition: VMDefinition
     public var deletedAt: Date
-    /// Who asked for it.
+    /// User who deleted the VM.
     public var deletedBy: String?
-    /// Of all its disks.
+    /// Total size of the VM's disks.
     public var byteCount: UInt64
     public init(definition: VMDefinition, deletedAt: Date, deletedBy: String?, byteCount: UInt64) {
         self.definition = definition
@@ -33,24 +34,24 @@ public struct DeletedMachineStatus: Hashable, Sendable, Codable {
 }
 
 public struct RestoreMachineRequest: Hashable, Sendable, Codable {
-    /// nil for the name that it had. Under a different name, network adapters whose MAC address is in use get a new one.
+    /// Absent for the VM's previous name. Under a different name, network adapters whose MAC address is in use get a new address.
     public var name: VMName?
     public init(name: VMName? = nil) { self.name = name }
 }
 
 public struct BackupRequest: Hashable, Sendable, Codable {
-    /// Made if it is not there; the full path of a folder on the node that owns the machine.
+    /// Absolute path of a directory on the owner node. It is created if it does not exist.
     public var folder: String
     public init(folder: String) { self.folder = folder }
 }
 
 /// A machine as files.
 public struct MachineBackup: Hashable, Sendable, Codable {
-    /// Where they are.
+    /// Node that stores the files.
     public var node: NodeName
-    /// Path of a definition file, which says how to have the machine back.
+    /// Path of the VM definition file.
     public var definition: String
-    /// Path of a raw image of each disk, by its name.
+    /// Path of the raw image of each disk, by disk name.
     public var images: [String: String]
     public init(node: NodeName, definition: String, images: [String: String]) {
         self.node = node
@@ -60,11 +61,11 @@ public struct MachineBackup: Hashable, Sendable, Codable {
 }
 
 public struct MoveDisksRequest: Hashable, Sendable, Codable {
-    /// Label of the Cluster Shared Volume that they go to.
+    /// Label of the destination volume.
     public var volume: String
-    /// By their names; nil for all.
+    /// Names of the disks to move. Absent for all disks.
     public var disks: [String]?
-    /// Thin disks get only as much room there as they need now, on the same volume, too. Only while the machine is off. nil for false.
+    /// Compact thin disks to the space that they currently need. Also works within the same volume. The VM must be stopped.
     public var isCompacted: Bool?
     public init(volume: String, disks: [String]? = nil, isCompacted: Bool? = nil) {
         self.volume = volume
@@ -75,9 +76,9 @@ public struct MoveDisksRequest: Hashable, Sendable, Codable {
 
 public struct SnapshotRequest: Hashable, Sendable, Codable {
     public var name: SnapshotName
-    /// One line of text; nil for none.
+    /// One line of at most 500 characters.
     public var description: String?
-    /// Whether the snapshot also stores the memory; nil for false.
+    /// Whether the snapshot also stores the VM's memory.
     public var includesMemory: Bool?
     /// Creates a request for a snapshot.
     public init(name: SnapshotName, description: String? = nil, includesMemory: Bool? = nil) {
@@ -91,12 +92,11 @@ public struct MachineSnapshot: Hashable, Sendable, Codable {
     public var takenAt: Date
     /// The user's description; nil for none.
     public var description: String?
-    /// The size of the stored memory; nil if the snapshot has only disks.
+    /// Size of the stored memory. Absent if the snapshot has only disks.
     public var memoryByteCount: UInt64?
-    /// The hardware that has changed since the snapshot, which prevents restoring its memory; nil for none.
+    /// Hardware that has changed since the snapshot. If present, a revert restores only the disks.
     public var changedHardware: [String]?
-    /// The disks that it has, by their names: those that there were then, also if they were taken out of the machine since. Older versions do
-    /// not say it.
+    /// Names of the disks in the snapshot, including disks that were detached later. Absent from older versions.
     public var disks: [String]?
     public init(name: SnapshotName, takenAt: Date, disks: [String]? = nil) {
         self.name = name
@@ -126,9 +126,9 @@ public struct MachineSnapshot: Hashable, Sendable, Codable {
 
 public struct AddImageRequest: Hashable, Sendable, Codable {
     public var name: ImageName
-    /// Of a disk image on the node that is asked; or the address where a web server has one, which the node then loads.
+    /// Path of a disk image on the node that handles the request, or an http(s):// URL that the node downloads.
     public var path: String
-    /// A Cluster Shared Volume by its label; nil picks the one with the most room.
+    /// Volume label. Absent for the volume with the most free space.
     public var volume: String?
     public init(name: ImageName, path: String, volume: String? = nil) {
         self.name = name
@@ -140,16 +140,16 @@ public struct AddImageRequest: Hashable, Sendable, Codable {
 /// A line of `apus image list`.
 public struct ImageStatus: Hashable, Sendable, Codable {
     public var name: ImageName
-    /// Label of the volume that it lies on.
+    /// Label of the volume that stores the image.
     public var volume: String
-    /// Of the disk that the image holds.
+    /// Size of the disk in the image.
     public var byteCount: UInt64
-    /// SHA-256 of these bytes, in hexadecimal digits; nil while it is not whole.
+    /// SHA-256 of the disk contents, in hexadecimal. Absent while the image is incomplete.
     public var digest: String?
     public var addedAt: Date
-    /// Machines that have it in a drive.
+    /// VMs that have the image in a CD-ROM drive.
     public var usedBy: [VMName]
-    /// How far it is, while it is not whole.
+    /// Progress, while the image is incomplete.
     public var note: String?
     public init(
         name: ImageName, volume: String, byteCount: UInt64, digest: String?, addedAt: Date, usedBy: [VMName], note: String? = nil

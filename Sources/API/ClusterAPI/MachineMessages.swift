@@ -5,9 +5,11 @@ import Foundation
 public struct FenceOrder: Hashable, Sendable, Codable {
     public var node: NodeID
     public var isUp: Bool
-    /// ``ClusterNode/lossIndex``
+    /// Index of the configuration log entry that recorded the node failure.
+    ///
+    /// See ``ClusterNode/lossIndex``.
     public var loss: UInt64?
-    /// Volumes; nil for all of them.
+    /// Volumes to fence the node from. Absent for all volumes.
     public var disks: [DiskID]?
     public init(node: NodeID, isUp: Bool, loss: UInt64?, disks: [DiskID]? = nil) {
         self.node = node
@@ -18,26 +20,26 @@ public struct FenceOrder: Hashable, Sendable, Codable {
 }
 
 public struct FenceReply: Hashable, Sendable, Codable {
-    /// What was done, for the history.
+    /// How the node was fenced, for the event log.
     public var proof: String
     public init(proof: String) { self.proof = proof }
 }
 
 public struct CreateMachineRequest: Hashable, Sendable, Codable {
     public var definition: VMDefinition
-    /// A Cluster Shared Volume by its label; nil picks the one with the most room.
+    /// Volume label. Absent for the volume with the most free space.
     public var volume: String?
-    /// What the first disk begins with: the path of a disk image on the node that is asked, or the name of one that the cluster keeps.
+    /// Source image of the first disk: a path on the node that handles the request, or the name of an image in the library.
     public var image: String?
-    /// The same for any disk, by its name.
+    /// Source image of any disk, by disk name. The values are the same as for image.
     public var images: [String: String]?
-    /// What is known of the disks that the images were made of, by the disk's name: an image that is not one of them is refused.
+    /// Expected size and checksum of the source images, by disk name. Images that do not match are rejected.
     public var originals: [String: OriginalDisk]?
-    /// Its disks begin as those of this machine, which must be stopped.
+    /// Stopped VM whose disks are cloned.
     public var copyOf: VMName?
-    /// If true, the first start moves the VM to a node that is clearly better than the one that created it.
+    /// Select the best node at the first start. By default, the VM starts on the node that created it.
     public var startsOnBestNode: Bool?
-    /// If true, the request fails if another VM on the network was deployed with one of the static IP addresses.
+    /// Fail if another VM on the network was deployed with one of the static IP addresses.
     public var requiresUniqueIPAddresses: Bool?
     public init(
         definition: VMDefinition, volume: String? = nil, image: String? = nil, images: [String: String]? = nil,
@@ -55,9 +57,9 @@ public struct CreateMachineRequest: Hashable, Sendable, Codable {
 
 public struct InitializeDiskRequest: Hashable, Sendable, Codable {
     public var disk: DiskID
-    /// How operators will call the volume.
+    /// Label for the new volume.
     public var label: String
-    /// Destroy foreign content.
+    /// Destroy existing data on the disk.
     public var force: Bool
     public init(disk: DiskID, label: String, force: Bool = false) {
         self.disk = disk
@@ -70,9 +72,9 @@ public struct AllocationRequest: Hashable, Sendable, Codable {
     public var definition: VMDefinition
     public var volume: String?
     public var owner: NodeName
-    /// What thin disks are to have, in bytes and by name; nil, and for others, as much as an empty one begins with.
+    /// Bytes to allocate for each thin disk, by disk name. Other thin disks get the initial size of an empty disk.
     public var thinRoom: [String: UInt64]?
-    /// See ``CreateMachineRequest/requiresUniqueIPAddresses``.
+    /// Fail if another VM on the network was deployed with one of the static IP addresses.
     public var requiresUniqueIPAddresses: Bool?
     public init(definition: VMDefinition, volume: String?, owner: NodeName, thinRoom: [String: UInt64]? = nil) {
         self.thinRoom = thinRoom
@@ -87,12 +89,14 @@ public struct IncomingOffer: Hashable, Sendable, Codable {
     public var migration: UUID
     public var machine: VirtualMachine
     public var source: NodeName
-    /// The ownership epoch while the source owns it; the destination runs the machine only under a higher one that names it.
+    /// Ownership epoch of the source. The destination runs the VM only with a higher epoch that names it as the owner.
     public var epoch: UInt64
     public var acceleration: Acceleration
     public var qemuVersion: String
     public var postCopy: Bool
-    /// What the machine's QEMU was built with (``HardwareLayout``); nil for 1.
+    /// Device layout that the VM was booted with. Absent for layout 1.
+    ///
+    /// See ``HardwareLayout``.
     public var layout: Int?
     /// The VM generation ID that the guest sees; nil if the layout has no such device.
     public var generationID: UUID?
@@ -100,13 +104,13 @@ public struct IncomingOffer: Hashable, Sendable, Codable {
     public var guest: GuestInfo?
     /// The requests that the guest has not completed on the source; nil for none, and from older versions.
     public var guestRequests: GuestRequests?
-    /// Whether the source can send by a relay; nil from a version before there were any.
+    /// Whether the source can send through a relay. Absent from older versions.
     public var hasRelay: Bool?
     /// The disks whose dirty bitmaps the source can send after the switchover; nil from older versions.
     public var trackedDisks: [String]?
     /// The number of multifd channels that the source proposes; nil for a single stream.
     public var multifdChannels: Int?
-    /// How many migrations the source runs at a time; nil from older versions.
+    /// How many migrations the source runs at a time. Absent from older versions.
     public var concurrency: Int?
     public init(
         migration: UUID, machine: VirtualMachine, source: NodeName, epoch: UInt64, acceleration: Acceleration, qemuVersion: String,
@@ -132,10 +136,10 @@ public struct IncomingOffer: Hashable, Sendable, Codable {
 }
 
 public struct IncomingReady: Hashable, Sendable, Codable {
-    /// `ADDRESS` on the migration network.
+    /// IP address on the migration network.
     public var address: String
     public var port: Int
-    /// Whether a relay listens there, and takes nothing but what a relay sends; nil for QEMU itself.
+    /// Whether a relay listens on the port instead of QEMU. A relay accepts only the stream of another relay.
     public var isRelay: Bool?
     /// The disks whose dirty bitmaps the destination expects; nil from older versions.
     public var trackedDisks: [String]?
@@ -149,7 +153,7 @@ public struct IncomingReady: Hashable, Sendable, Codable {
 }
 
 public struct IncomingCheck: Hashable, Sendable, Codable {
-    /// Each a sentence; empty when the machine may come.
+    /// Problems that prevent the migration. Empty if the node can receive the VM.
     public var refusals: [String]
     public init(refusals: [String]) { self.refusals = refusals }
 }
@@ -160,7 +164,9 @@ public struct ResumeRequest: Hashable, Sendable, Codable {
     public var epoch: UInt64
     /// The first frames of the switchover. A repeated request starts with the same frames.
     public var frames: [CapturedFrame]
-    /// Not to run it: the source's QEMU writes what it has of its disks by way of the destination, which owns them meanwhile. nil for running it.
+    /// If set, the source writes the VM's disks through this node. Absent to run the VM.
+    ///
+    /// The destination owns the disks during that time.
     public var loan: Loan?
     public enum Loan: String, Hashable, Sendable, Codable {
         /// The destination shows the source its way to the disks.
@@ -178,9 +184,9 @@ public struct ResumeRequest: Hashable, Sendable, Codable {
 
 /// A frame on its way to the guest, as the packet socket of its adapter delivered it.
 public struct CapturedFrame: Hashable, Sendable, Codable {
-    /// ``VMInterface/name``.
+    /// Name of the network adapter.
     public var interface: String
-    /// `virtio_net_hdr` (10 bytes, linux/virtio_net.h) followed by the Ethernet frame.
+    /// A virtio_net_hdr (10 bytes) and the Ethernet frame, in Base64.
     public var bytes: Data
     public init(interface: String, bytes: Data) {
         self.interface = interface
@@ -189,15 +195,15 @@ public struct CapturedFrame: Hashable, Sendable, Codable {
 }
 
 public struct ResumeReply: Hashable, Sendable, Codable {
-    /// From asking QEMU to run the machine to its RESUME event.
+    /// Time from the resume command until QEMU's RESUME event.
     public var resumeMilliseconds: Double
-    /// Set when the destination could not run it, because its copy is gone: it handed ownership back under this epoch.
+    /// Set if the received copy no longer existed. Ownership was returned to the source with this epoch.
     public var returnedEpoch: UInt64?
-    /// Where the destination shows the disks that it lends.
+    /// Where the destination exports the disks that the source writes through it.
     public var way: IncomingReady?
-    /// See ``FrameReply/deliveredFrames``.
+    /// Number of frames that were written to the guest's taps so far. Absent from older versions.
     public var deliveredFrames: Int?
-    /// See ``FrameReply/queuedFrames``.
+    /// Number of frames that the destination has accepted and not written yet. Absent from older versions.
     public var queuedFrames: Int?
     public init(
         resumeMilliseconds: Double, returnedEpoch: UInt64? = nil, way: IncomingReady? = nil, deliveredFrames: Int? = nil,
@@ -228,7 +234,7 @@ public struct FrameDelivery: Hashable, Sendable, Codable {
 }
 
 public struct FrameReply: Hashable, Sendable, Codable {
-    /// From the machine's resumption here to the first frame the guest sent here; nil while it sent none.
+    /// Time from resuming the VM on the destination until the guest's first frame. Absent until it sends one.
     public var firstFrameMilliseconds: Double?
     /// The number of this migration's frames that were written to the guest's taps so far. Older versions omit it.
     public var deliveredFrames: Int?

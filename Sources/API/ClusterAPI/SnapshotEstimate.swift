@@ -2,9 +2,9 @@ import ClusterModel
 
 /// How long a guest is predicted to pause when a snapshot of its disks is created or deleted.
 public struct SnapshotEstimate: Hashable, Sendable, Codable {
-    /// Zero for a stopped VM.
+    /// Predicted pause, without the time to save the memory. Zero for a stopped VM.
     public var pauseSeconds: Double
-    /// The text to show before the operation; nil if the pause is at most a second.
+    /// Present if the pause exceeds one second.
     public var warning: String?
 
     /// Describes the predicted pause of a VM.

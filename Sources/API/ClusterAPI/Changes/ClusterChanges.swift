@@ -9,8 +9,9 @@ public struct ClusterChanges: Hashable, Sendable, Codable {
     public var disks: [SharedDiskStatus]?
     public var tasks: [ClusterTask]?
     public var load: [NodeLoad]?
-    /// Those that were told since, the oldest first.
+    /// New events, oldest first.
     public var events: [ClusterEvent]?
+    /// Objects that no longer exist.
     public var gone: Gone?
 
     /// What is not there any more.
@@ -47,9 +48,9 @@ public struct PlanMigrationsRequest: Hashable, Sendable, Codable {
 }
 public struct DestinationPlan: Hashable, Sendable, Codable {
     public var node: NodeName
-    /// Absent when nothing can be predicted.
+    /// Absent if no estimate is available.
     public var plan: MigrationPlan?
-    /// Why not.
+    /// Why no estimate is available.
     public var refusal: String?
     public init(node: NodeName, plan: MigrationPlan?, refusal: String?) {
         self.node = node

@@ -18,30 +18,32 @@ public struct ClusterTask: Hashable, Sendable, Codable, Identifiable {
     }
     public enum Outcome: String, Hashable, Sendable, Codable, CaseIterable { case done, failed, cancelled }
 
-    /// That of the migration, the validation or the change, by which it is followed; the machine's for a creation.
+    /// ID of the task, and of its migration, validation or cluster operation. For a VM creation, the ID of the VM.
     public var id: UUID
     public var kind: Kind
+    /// Name of the VM, node or cluster.
     public var subject: String
-    /// The node that does it, or has it in hand.
+    /// Node that runs the task.
     public var node: NodeName?
-    /// "Moving web1 to n2".
+    /// Title of the task.
     public var title: String
-    /// How far it is, in a few words.
+    /// Short description of the current step.
     public var step: String?
-    /// 0 to 1; absent where nobody can say.
+    /// Progress, from 0 to 1. Absent if unknown.
     public var fraction: Double?
     public var startedAt: Date
-    /// Absent while it goes on.
+    /// Absent while the task is in progress.
     public var endedAt: Date?
     public var outcome: Outcome?
-    /// Why it failed.
+    /// Why the task failed.
     public var problem: String?
+    /// User who started the task. Empty if the cluster started it, and absent if unknown.
     public var requestedBy: String?
-    /// nil in the entry of a node that has forwarded the request to another node.
+    /// Whether the task can be canceled. Absent in the entry of a node that has forwarded the request to another node.
     public var canCancel: Bool?
     /// Why the task cannot be canceled.
     public var cancelRefusal: String?
-    /// The endpoint that starts such a task, for example `POST /v1/images`.
+    /// Endpoint that starts such a task, for example POST /v1/images.
     public var operation: String?
     /// The data that the current step has processed.
     public var completedBytes: UInt64?
@@ -49,7 +51,7 @@ public struct ClusterTask: Hashable, Sendable, Codable, Identifiable {
     public var totalBytes: UInt64?
     /// The recent average rate.
     public var bytesPerSecond: UInt64?
-    /// The time that the step still needs at this rate.
+    /// Estimated time until the current step completes.
     public var remainingSeconds: Double?
 
     public init(

@@ -4,7 +4,7 @@ import ClusterModel
 public struct ConfigurationFile: Hashable, Described, OfNoOtherMachine {
     /// The name for error messages. In an export, a relative path.
     public var name: String
-    /// The content.
+    /// YAML or JSON documents, separated by ---.
     public var text: String
     /// In an export, the tags of the VM that the file describes.
     public var tags: [MachineTag]?
@@ -14,13 +14,6 @@ public struct ConfigurationFile: Hashable, Described, OfNoOtherMachine {
         self.name = name
         self.text = text
         self.tags = tags
-    }
-
-    public static var notes: [String: Note] {
-        [
-            "name": "Name for error messages. In an export, a relative path.", "text": "YAML or JSON documents, separated by ---.",
-            "tags": "In an export, the tags of the VM that the file describes.",
-        ]
     }
 }
 
@@ -34,51 +27,35 @@ public enum ConfigurationKind: String, CaseIterable, Described {
 public struct ApplyRequest: Hashable, Described {
     /// At least one file.
     public var files: [ConfigurationFile]
-    /// If true, nothing is changed.
+    /// If true, only preview the steps.
     public var isPlan: Bool?
-    /// If true, running VMs with pending changes are restarted.
+    /// If true, restart running VMs that have pending changes.
     public var restart: Bool?
-    /// If true, steps may detach disks, prune running VMs and make existing backups expire.
+    /// If true, allow steps that detach disks, prune running VMs or make existing backups expire.
     public var force: Bool?
-    /// Deletes the VMs with this tag that the files do not describe.
+    /// Delete the VMs with this tag that the files do not describe.
     public var pruneTag: MachineTag?
-    /// If true, deletes all VMs, networks and backup plans that the files do not describe.
+    /// If true, delete all VMs, networks and backup plans that the files do not describe.
     public var pruneAll: Bool?
 
     /// Creates a request that restarts and prunes nothing.
     public init(files: [ConfigurationFile]) { self.files = files }
-
-    public static var notes: [String: Note] {
-        [
-            "isPlan": "If true, only preview the steps.", "restart": "If true, restart running VMs that have pending changes.",
-            "force": "If true, allow steps that detach disks, prune running VMs or make existing backups expire.",
-            "pruneTag": "Delete the VMs with this tag that the files do not describe.",
-            "pruneAll": "If true, delete all VMs, networks and backup plans that the files do not describe.",
-        ]
-    }
 }
 
 /// The result of an ``ApplyRequest``. It is computed only from the objects that the caller can see.
 public struct ApplyReport: Hashable, Described, OfNoOtherMachine {
-    /// The steps in the order of execution; empty if the cluster matches the files.
+    /// The steps in the order of execution. Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step
+    /// fails.
     public var steps: [ApplyStep]
     /// Follow-up work for the user, such as pending restarts.
     public var notices: [String]
-    /// The site of each VM that was skipped because another site owns it, by the name in the files; nil for none.
+    /// Site of each VM that was skipped because another site owns it, by VM name.
     public var remoteVMs: [String: String]?
 
     /// Creates a report.
     public init(steps: [ApplyStep], notices: [String]) {
         self.steps = steps
         self.notices = notices
-    }
-
-    public static var notes: [String: Note] {
-        [
-            "steps": "Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step fails.",
-            "notices": "Follow-up work for the user, such as pending restarts.",
-            "remoteVMs": "Site of each VM that was skipped because another site owns it, by VM name.",
-        ]
     }
 }
 
@@ -97,7 +74,7 @@ public struct ApplyStep: Hashable, Described {
     public var name: String
     /// For example, "Create VM web". This is also the title of the step's task.
     public var summary: String
-    /// `FILE:LINE` of the document; nil for a pruned object.
+    /// FILE:LINE of the document. Absent for a pruned object.
     public var source: String?
     /// One line for each changed field.
     public var changes: [String] = []
@@ -116,12 +93,5 @@ public struct ApplyStep: Hashable, Described {
         self.kind = kind
         self.name = name
         self.summary = summary
-    }
-
-    public static var notes: [String: Note] {
-        [
-            "source": "FILE:LINE of the document. Absent for a pruned object.", "changes": "One line for each changed field.",
-            "before": "Previous settings as YAML, without secrets.", "after": "New settings as YAML, without secrets.",
-        ]
     }
 }

@@ -3,11 +3,13 @@ import Foundation
 
 /// The body of ``Endpoints/restoreCluster``, and a part of ``CreateClusterRequest``.
 public struct RestoreClusterRequest: Hashable, Sendable, Codable {
-    /// The text of a ``ClusterBackupFile``.
+    /// Contents of the backup file.
+    ///
+    /// The format is ``ClusterBackupFile``.
     public var backup: String
-    /// An administrator vouches that no node of the former cluster runs, or ever will with what it has on its disk.
+    /// Confirms that no node of the previous cluster is running, or will start again with its existing cluster data.
     public var formerNodesAreOff: Bool
-    /// Start the machines that ran when the backup was made.
+    /// Start the VMs that were running when the backup was created.
     public var start: Bool?
     public init(backup: String, formerNodesAreOff: Bool, start: Bool? = nil) {
         self.backup = backup

@@ -2,17 +2,17 @@ import ClusterModel
 import Foundation
 
 public struct SetBackupPlanRequest: Hashable, Sendable, Codable {
-    /// Without a time zone it has that of the node that is asked.
+    /// The plan. Without a time zone, it gets the time zone of the node that handles the request.
     public var plan: BackupPlan
-    /// The key of the repository. It is tried before it is stored.
+    /// Key of the repository, if the cluster does not have it. It is tested before it is stored.
     public var key: Secret?
-    /// For a server. Without it the one stays that was given for this repository before.
+    /// Credentials for a REST or S3 server. If absent, the stored ones are kept.
     public var login: BackupLogin?
-    /// The login at the proxy of an S3 repository; nil for the stored one.
+    /// Credentials for the proxy of an S3 repository. If absent, the stored ones are kept unless the proxy changes.
     public var proxyLogin: BackupLogin?
-    /// True lets the plan prune the backups that other clusters made under its name.
+    /// If true, the plan can prune backups that other clusters created under its name.
     public var adopts: Bool?
-    /// True accepts a new or different repository at a location that the cluster knows.
+    /// If true, accept a new or different repository at a known location.
     public var replacesRepository: Bool?
     public init(plan: BackupPlan, key: Secret? = nil, login: BackupLogin? = nil) {
         self.login = login
@@ -25,7 +25,7 @@ public struct SetBackupPlanRequest: Hashable, Sendable, Codable {
 public struct BackupPlanPreview: Hashable, Sendable, Codable {
     /// The backups that the next run would delete because of the change, oldest first.
     public var deleted: [KeptBackup]
-    /// The number of backups that other clusters made under the plan's name, and that the plan does not prune.
+    /// Number of backups that other clusters created under the plan's name. They are not pruned.
     public var foreignCount: Int
 
     /// Creates a preview.
@@ -41,11 +41,11 @@ public struct BackupSelection: Hashable, Sendable, Codable {
     public var machine: VMName
     /// Selects the newest backup at or before this time.
     public var at: Date?
-    /// Selects a backup by its ID, or by at least 8 characters of it.
+    /// A backup ID, or at least 8 characters of it.
     public var id: String?
     /// Selects the VM if several have had the name.
     public var machineID: UUID?
-    /// Requests the ``KeptBackup/warnings`` for a restore under this name.
+    /// Requests the warnings for a restore under this name.
     public var restoreAs: VMName?
 
     /// Creates a selection; by default of the newest backup.
@@ -59,7 +59,7 @@ public struct BackupSelection: Hashable, Sendable, Codable {
 
 public struct BackupKey: Hashable, Sendable, Codable {
     public var key: Secret
-    /// The keys of the repositories that do not use ``key``, by location; nil for none.
+    /// Keys of the repositories that use a different key, by location.
     public var repositories: [String: Secret]?
     public init(key: Secret) { self.key = key }
 }
@@ -69,13 +69,15 @@ public struct BackupPlanStatus: Hashable, Sendable, Codable {
     public var plan: BackupPlan
     /// Send it with a change, to protect against concurrent changes.
     public var revision: Revision?
-    /// When it begins the next time; nil while a run is under way.
+    /// Start time of the next run. Absent while a run is in progress.
     public var nextAt: Date?
+    /// The run in progress, or the last run.
     public var run: Run?
-    /// Those that it backs up now, by name.
+    /// VMs that the plan currently includes.
     public var machines: [Machine]
-    /// When the cluster's configuration was backed up last, and why the last run did not do it.
+    /// Time of the last backup of the cluster configuration.
     public var configurationBackedUpAt: Date?
+    /// Why the last run did not back up the cluster configuration.
     public var configurationProblem: String?
     /// The plan's repository, with its warnings and its last check.
     public var repository: RepositoryStatus?
@@ -84,11 +86,11 @@ public struct BackupPlanStatus: Hashable, Sendable, Codable {
     public struct Run: Hashable, Sendable, Codable {
         public var beganAt: Date
         public var endedAt: Date?
-        /// Machines that it has made a backup of.
+        /// Number of VMs that were backed up.
         public var doneCount: Int
-        /// Machines whose turn comes.
+        /// Number of VMs that remain to be backed up.
         public var leftCount: Int
-        /// Why old backups were not removed.
+        /// Why old backups were not pruned.
         public var problem: String?
         public init(beganAt: Date, endedAt: Date?, doneCount: Int, leftCount: Int, problem: String?) {
             self.beganAt = beganAt
@@ -100,16 +102,17 @@ public struct BackupPlanStatus: Hashable, Sendable, Codable {
     }
     public struct Machine: Hashable, Sendable, Codable {
         public var name: VMName
-        /// When it was as its newest backup has it.
+        /// Point in time of the newest backup.
         public var backedUpAt: Date?
-        /// Why the last run made none.
+        /// Why the last run did not back up the VM.
         public var problem: String?
-        /// The last run made none, or the newest one is overdue.
+        /// True if the last run did not back up the VM, or if the newest backup is overdue.
         public var isLate: Bool
-        /// Why its guest's file systems were not frozen for the newest backup.
+        /// Why the guest file systems were not frozen for the newest backup.
         public var unfrozen: String?
-        /// When a backup of it was last started, and why its guest did not answer then.
+        /// Time of the last backup verification.
         public var verifiedAt: Date?
+        /// Why the guest did not respond in the last backup verification.
         public var verificationProblem: String?
         public init(name: VMName, backedUpAt: Date?, problem: String?, isLate: Bool) {
             self.name = name
@@ -129,11 +132,11 @@ public struct BackupPlanStatus: Hashable, Sendable, Codable {
 
 /// A backup in a repository.
 public struct KeptBackup: Hashable, Sendable, Codable {
-    /// restic's.
+    /// ID of the restic snapshot.
     public var id: String
-    /// When the machine was as it has it.
+    /// Point in time of the backup.
     public var date: Date
-    /// As it was called then.
+    /// Name of the VM at the time of the backup.
     public var machine: VMName
     public var plan: BackupPlanName
     /// The UUID of the VM.
@@ -155,17 +158,18 @@ public struct KeptBackup: Hashable, Sendable, Codable {
 }
 
 public struct RestoreBackupRequest: Hashable, Sendable, Codable {
-    /// As it is called, or was when the backup was made.
+    /// Current name of the VM, or its name at the time of the backup.
     public var machine: VMName
-    /// The newest backup that is not younger; nil for the newest.
+    /// Selects the newest backup at or before this time. Absent for the newest backup.
     public var at: Date?
-    /// A backup ID; see ``BackupSelection/id``.
+    /// A backup ID, or at least 8 characters of it.
     public var id: String?
-    /// What it is to be called; nil for the name that it had.
+    /// Name for the restored VM. Absent for its original name.
     public var name: VMName?
-    /// A Cluster Shared Volume by its label; nil picks the one with the most room.
+    /// Volume label. Absent for the volume with the most free space.
     public var volume: String?
-    /// True starts it at once, with thin disks that fill while it runs. Else its disks are copied first, and it is left stopped.
+    /// If true, start the VM immediately, with thin disks that are filled while it runs. Otherwise, the disks are copied first and the VM
+    /// stays stopped.
     public var start: Bool?
     public init(machine: VMName, at: Date? = nil, name: VMName? = nil, volume: String? = nil, start: Bool? = nil) {
         self.start = start
@@ -177,16 +181,17 @@ public struct RestoreBackupRequest: Hashable, Sendable, Codable {
 }
 
 public struct RestoreFilesRequest: Hashable, Sendable, Codable {
-    /// As of ``RestoreBackupRequest``.
+    /// Current name of the VM, or its name at the time of the backup.
     public var machine: VMName
+    /// Selects the newest backup at or before this time. Absent for the newest backup.
     public var at: Date?
-    /// A backup ID; see ``BackupSelection/id``.
+    /// A backup ID, or at least 8 characters of it.
     public var id: String?
-    /// Of files and folders as the guest calls them: `/etc/nginx`, `C:\Users\anna`.
+    /// Paths of files and directories as they appear in the guest, for example /etc/nginx or C:\Users\anna.
     public var paths: [String]
-    /// Full path on the node that is asked; empty, or not there yet.
+    /// Absolute path of a directory on the node that handles the request. It must be empty or not exist yet.
     public var folder: String
-    /// The one that the paths are in, as libguestfs calls it: `/dev/sdb1`, `/dev/vg/data`. nil for those that the guest's system mounts.
+    /// File system to read, for example /dev/sdb1. Absent for the file systems that the guest mounts.
     public var fileSystem: String?
     public init(machine: VMName, at: Date? = nil, paths: [String], folder: String, fileSystem: String? = nil) {
         self.machine = machine
@@ -213,16 +218,21 @@ public struct VerifyBackupRequest: Hashable, Sendable, Codable {
     public static let usualPorts = [22, 80, 443, 445, 3_389]
     public static let usualSeconds = 300
 
-    /// As of ``RestoreBackupRequest``.
+    /// Current name of the VM, or its name at the time of the backup.
     public var machine: VMName
+    /// Selects the newest backup at or before this time. Absent for the newest backup.
     public var at: Date?
-    /// A backup ID; see ``BackupSelection/id``.
+    /// A backup ID, or at least 8 characters of it.
     public var id: String?
-    /// A TCP port that has to answer; nil when the guest's agent or one of ``usualPorts`` will do.
+    /// TCP port that must respond. If absent, a response from the guest agent or a common port is sufficient.
+    ///
+    /// The common ports are ``usualPorts``.
     public var port: Int?
-    /// The IPv4 address of its first adapter; nil for the one in its definition, else it gets one by DHCP.
+    /// IPv4 address of the guest. Absent for the address in the VM definition, or DHCP.
     public var address: IPNetwork?
-    /// How long its guest is waited for; nil for ``usualSeconds``.
+    /// How long to wait for the guest to respond.
+    ///
+    /// The default is ``usualSeconds``.
     public var seconds: Int?
     public init(machine: VMName, at: Date? = nil, port: Int? = nil, address: IPNetwork? = nil, seconds: Int? = nil) {
         self.machine = machine
@@ -246,12 +256,12 @@ public struct BackupVerification: Hashable, Sendable, Codable {
     public var backup: KeptBackup
     public var verifiedAt: Date
     public var node: NodeName
-    /// From the start of its guest to the answer, or until it was given up.
+    /// Time until the guest responded or the verification timed out.
     public var seconds: Double
-    /// `its agent`, `port 22`; nil when there was a problem.
+    /// Source of the response: the guest agent or a port. Absent if the verification failed.
     public var answeredBy: String?
     public var problem: String?
-    /// What its screen showed in the end, as PNG.
+    /// Screenshot at the end of the verification, in PNG format.
     public var screen: Data?
     public init(backup: KeptBackup, verifiedAt: Date, node: NodeName, seconds: Double, answeredBy: String?, problem: String?, screen: Data?)
     {

@@ -3,41 +3,43 @@ import ClusterModel
 /// The cluster as one node sees it: `apus cluster status` and `apus cluster quorum`.
 public struct ClusterStatusReport: Hashable, Sendable, Codable {
     public var cluster: String
-    /// The node that was asked.
+    /// The responding node.
     public var node: NodeName
-    /// Whether the partition of that node may run machines and change things.
+    /// Whether the node's partition has quorum, and so can run VMs and change the configuration.
     public var isOpen: Bool
-    /// Why it is open or not.
+    /// Why the configuration can or cannot be changed.
     public var configuration: String
-    /// The node that gives changes their order; nil while the configuration is not open. A change that is asked for there takes a message less.
+    /// Node that determines the order of configuration changes. Absent without quorum.
+    ///
+    /// A change that is requested on the leader needs one message less.
     public var leader: NodeName?
     public var model: QuorumModel
     public var isModelAutomatic: Bool
     public var isDynamic: Bool
+    /// How long VMs stay paused without quorum before they are stopped, unless stopsPausedVMs is false.
     public var secondsUntilStop: Int
     /// Whether ``secondsUntilStop`` applies; nil from an older version, where it does.
     public var stopsPausedVMs: Bool?
-    /// Whether the node that was asked has no quorum and keeps its VMs running; nil from an older version.
+    /// Whether the responding node has no quorum and keeps its VMs running. Absent from older versions.
     public var isIsolated: Bool?
-    /// How long a node may stay isolated before it is fenced; nil for no limit.
+    /// How long a node can stay isolated before it is fenced. Absent for no limit.
     public var isolationLimitSeconds: Int?
-    /// Corosync's token timeout for two nodes; nil from an older version.
+    /// Corosync's token timeout for two nodes. Absent from older versions.
     public var tokenMilliseconds: Int?
     /// The storage heartbeat timeout; nil until all nodes support the setting.
     public var heartbeatTimeoutMilliseconds: Int?
-    /// Whether the cluster may fall back to the migration network; nil from an older version.
+    /// Whether the cluster can fall back to the migration network. Absent from older versions.
     public var usesMigrationNetwork: Bool?
     public var votesPresent: Int
     public var votesNeeded: Int
     public var votesTotal: Int
-    /// What may fail next without stopping the cluster, in plain words.
+    /// Further failures that the cluster can tolerate.
     public var tolerance: String
-    /// What would stay down if one node were lost, as of at most a minute ago: empty when the others can take everything. nil while it is not
-    /// known, and where the cluster stops with any of them.
+    /// VMs that could not restart if a node failed. At most a minute old. Absent if unknown, or if any node failure stops the cluster.
     public var shortages: [NodeShortage]?
     /// The running VMs that would not restart elsewhere if their node failed; nil while that is not known.
     public var failoverObstacles: [FailoverObstacle]?
-    /// How much of its memory each host may promise to guests, in percent; nil from nodes of an older version.
+    /// Memory overcommit limit: the percentage of its memory that each host can commit to VMs. Absent from older versions.
     public var memoryPercent: Int?
     /// The configuration level, which determines the available features; nil from a version below level 21.
     public var configurationLevel: Int?
@@ -54,7 +56,7 @@ public struct ClusterStatusReport: Hashable, Sendable, Codable {
     public var protection: ProtectionReport?
     public var nodes: [MemberLine]
     public var witness: WitnessLine?
-    /// The last change of the configuration that this node knows.
+    /// Index of the last configuration log entry that this node knows.
     public var index: UInt64
 
     public init(
@@ -87,10 +89,10 @@ public struct ClusterStatusReport: Hashable, Sendable, Codable {
         public var id: NodeID
         public var state: NodeState
         public var votes: Int
-        /// In the ring of the node that was asked.
+        /// Whether the responding node sees this node.
         public var isPresent: Bool
         public var isCoordinator: Bool
-        /// Machines that the configuration says it owns.
+        /// VMs that the node owns according to the configuration.
         public var machines: Int
         public init(
             name: NodeName, id: NodeID, state: NodeState, votes: Int, isPresent: Bool, isCoordinator: Bool, machines: Int
@@ -106,11 +108,11 @@ public struct ClusterStatusReport: Hashable, Sendable, Codable {
     }
 
     public struct WitnessLine: Hashable, Sendable, Codable {
-        /// What it is: "witness disk ...".
+        /// Type and location of the witness.
         public var description: String
         public var condition: WitnessStatus.Condition
         public var votes: Int
-        /// The node that holds it, as the asked node read last.
+        /// Node that holds the witness, as last read by the responding node.
         public var holder: NodeName?
         public var problem: String?
         public init(description: String, condition: WitnessStatus.Condition, votes: Int, holder: NodeName?, problem: String?) {
@@ -126,21 +128,22 @@ public struct ClusterStatusReport: Hashable, Sendable, Codable {
 /// What is to change; nil leaves it as it is.
 public struct SetQuorumRequest: Hashable, Sendable, Codable {
     public var model: QuorumModel?
-    /// Let the number of nodes decide about the model.
+    /// Select the quorum model by the number of nodes.
     public var isModelAutomatic: Bool?
     public var isDynamic: Bool?
+    /// At most 86400.
     public var secondsUntilStop: Int?
-    /// Take the witness out of the count, for work on the array, or back into it.
+    /// Exclude the witness vote, for maintenance of the storage array.
     public var isWitnessInMaintenance: Bool?
-    /// false removes the limit of ``secondsUntilStop``.
+    /// If false, remove the limit set by secondsUntilStop.
     public var stopsPausedVMs: Bool?
-    /// Sets the time after which an isolated node is fenced.
+    /// Time after which an isolated node is fenced, 0 to 604800. With 0, a node without quorum pauses its VMs immediately.
     public var isolationLimitSeconds: Int?
-    /// false removes the isolation limit.
+    /// If false, remove the isolation limit.
     public var hasIsolationLimit: Bool?
-    /// Sets Corosync's token timeout.
+    /// Corosync's token timeout, 1000 to 5000.
     public var tokenMilliseconds: Int?
-    /// Sets the storage heartbeat timeout.
+    /// Storage heartbeat timeout, 2200 to 60000. Failover after a power cut waits this long.
     public var heartbeatTimeoutMilliseconds: Int?
     /// Enables or disables the fallback to the migration network.
     public var usesMigrationNetwork: Bool?
@@ -217,14 +220,14 @@ public struct SetQuorumRequest: Hashable, Sendable, Codable {
 }
 
 public struct SetMemoryRequest: Hashable, Sendable, Codable {
-    /// Of each host's memory, within ``MemoryPromise/allowed``.
+    /// Percentage of each host's memory, within ``MemoryPromise/allowed``.
     public var percent: Int
     public init(percent: Int) { self.percent = percent }
 }
 
 public struct SetWitnessRequest: Hashable, Sendable, Codable {
     public var witness: WitnessChoice
-    /// Take the disk or folder although it carries something else, which is destroyed.
+    /// Destroy existing data on the disk or in the directory.
     public var force: Bool
     public init(witness: WitnessChoice, force: Bool = false) {
         self.witness = witness
@@ -233,7 +236,7 @@ public struct SetWitnessRequest: Hashable, Sendable, Codable {
 }
 
 public struct ForceQuorumRequest: Hashable, Sendable, Codable {
-    /// Why, for the history.
+    /// Reason to record in the event log.
     public var reason: String
     public init(reason: String) { self.reason = reason }
 }
@@ -242,7 +245,7 @@ public struct ForceQuorumRequest: Hashable, Sendable, Codable {
 public struct NoteEventRequest: Hashable, Sendable, Codable {
     /// 1 to ``maximumByteCount`` bytes of UTF-8, in one line.
     public var sentence: String
-    /// ``ClusterEvent/Severity/information`` unless told otherwise.
+    /// The default is information.
     public var severity: ClusterEvent.Severity?
     /// The history keeps some hundred events and is part of every copy of the configuration.
     public static let maximumByteCount = 2_048

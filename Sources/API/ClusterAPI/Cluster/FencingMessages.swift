@@ -1,11 +1,11 @@
 import ClusterModel
 
 public struct FencingReport: Hashable, Sendable, Codable {
-    /// Every level, the first that is tried first.
+    /// All fencing levels, in the order in which they are tried.
     public var order: [FencingLevel]
     /// The revision of the order.
     public var revision: Revision?
-    /// By name.
+    /// Sorted by name.
     public var nodes: [Node]
     public init(order: [FencingLevel], nodes: [Node]) {
         self.order = order
@@ -14,13 +14,14 @@ public struct FencingReport: Hashable, Sendable, Codable {
 
     public struct Node: Hashable, Sendable, Codable {
         public var name: NodeName
-        /// nil when nothing can switch it off.
+        /// Absent if the node has no fence device.
         public var agent: String?
         public var options: [String: String]
+        /// Whether a password is set. The password is never returned.
         public var hasPassword: Bool
         /// The revision of the fence device.
         public var revision: Revision?
-        /// Its own watchdog resets it when it is without quorum for so long; nil: it does not.
+        /// Seconds without quorum after which the node's watchdog resets it. Absent if the watchdog is disabled.
         public var watchdogSeconds: Int?
         public init(name: NodeName, agent: String?, options: [String: String], hasPassword: Bool, watchdogSeconds: Int? = nil) {
             self.name = name
@@ -33,13 +34,13 @@ public struct FencingReport: Hashable, Sendable, Codable {
 }
 
 public struct FencingOrderRequest: Hashable, Sendable, Codable {
-    /// Levels that are not named follow in their usual order.
+    /// Fencing levels to try first. The remaining levels follow in their default order.
     public var order: [FencingLevel]
     public init(order: [FencingLevel]) { self.order = order }
 }
 
 public struct FenceDeviceRequest: Hashable, Sendable, Codable {
-    /// In place of the one before, with all that belonged to it; nil: there is none any more.
+    /// Replaces the current fence device. Absent to remove it.
     public var device: FenceDevice?
     public init(device: FenceDevice?) { self.device = device }
 }
@@ -51,9 +52,9 @@ public struct FenceAgentFacts: Hashable, Sendable, Codable {
 
 /// What one node hears from a fence device.
 public struct FenceDeviceAnswer: Hashable, Sendable, Codable {
-    /// The node that asked.
+    /// Node that queried the fence device.
     public var node: NodeName
-    /// Whether the node behind the device has power; nil when it is not told.
+    /// Whether the node that the device controls is powered on. Absent if unknown.
     public var isOn: Bool?
     public var problem: String?
     public init(node: NodeName, isOn: Bool?, problem: String?) {

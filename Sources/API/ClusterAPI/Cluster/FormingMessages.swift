@@ -2,12 +2,13 @@ import ClusterModel
 import Foundation
 
 public struct TokenRequest: Hashable, Sendable, Codable {
-    /// How long the token may be used, 60 to 86,400 seconds.
+    /// Lifetime of the token, from 60 to 86400.
     public var lifetimeSeconds: Int
     public init(lifetimeSeconds: Int = 3_600) { self.lifetimeSeconds = lifetimeSeconds }
 }
 
 public struct TokenReply: Hashable, Sendable, Codable {
+    /// One-time join token. Use it on another node to add this node to a cluster.
     public var token: String
     public var node: NodeName
     public var address: String
@@ -24,16 +25,16 @@ public struct TokenReply: Hashable, Sendable, Codable {
 
 public struct CreateClusterRequest: Hashable, Sendable, Codable {
     public var name: ClusterName
-    /// Every node of the new cluster. Empty: the node that is asked, and those of the tokens.
+    /// All nodes of the new cluster. If empty, the node that handles the request and the nodes of the join tokens.
     public var nodes: [NodeName]
-    /// One of each node but the one that is asked.
+    /// One join token for each node, except the node that handles the request.
     public var tokens: [String]
     public var witness: WitnessChoice
-    /// Take the witness disk although it carries something else, which is destroyed.
+    /// Destroy existing data on the witness disk.
     public var force: Bool
-    /// What a validation of these nodes said before; it goes into the cluster's history. nil when whoever asks knows of none.
+    /// Validation result to record in the event log.
     public var validation: PriorValidation?
-    /// What the new cluster gets of a former one; nil for nothing.
+    /// Backup of a previous cluster to restore into the new cluster.
     public var restore: RestoreClusterRequest?
     public init(
         name: ClusterName, nodes: [NodeName], tokens: [String], witness: WitnessChoice = .auto, force: Bool = false,
@@ -51,7 +52,7 @@ public struct CreateClusterRequest: Hashable, Sendable, Codable {
 
 public struct AddNodeRequest: Hashable, Sendable, Codable {
     public var token: String
-    /// What a validation of the members and this node said before; it goes into the cluster's history.
+    /// Validation result to record in the event log.
     public var validation: PriorValidation?
     public init(token: String, validation: PriorValidation? = nil) {
         self.token = token
@@ -61,7 +62,7 @@ public struct AddNodeRequest: Hashable, Sendable, Codable {
 
 /// Whether nodes were validated before they became members, for the history of their cluster.
 public struct PriorValidation: Hashable, Sendable, Codable {
-    /// The run, under whose name the node that carried it out keeps the report. nil: an administrator left the validation out.
+    /// ID of the validation run and its report. Absent if validation was skipped.
     public var run: UUID?
     public init(run: UUID?) { self.run = run }
     public static let skipped = PriorValidation(run: nil)
@@ -69,16 +70,16 @@ public struct PriorValidation: Hashable, Sendable, Codable {
 
 /// The body of ``Endpoints/evictNode`` and ``Endpoints/stopNode``.
 public struct ForceRequest: Hashable, Sendable, Codable {
-    /// Also when the node does not answer, or runs machines.
+    /// Continue even if the node does not respond or is running VMs.
     public var force: Bool
     public init(force: Bool) { self.force = force }
 }
 
 /// The body of ``Endpoints/pauseNode``.
 public struct PauseNodeRequest: Hashable, Sendable, Codable {
-    /// Also move away the machines that it has.
+    /// Also migrate all VMs off the node.
     public var drain: Bool
-    /// Only until it is up the next time: its host goes off. Machines that no other node can take are shut down, and started when it is back.
+    /// Pause the node only until it next comes up. VMs that cannot migrate are shut down. They start again when the node is back.
     public var untilUp: Bool?
     public init(drain: Bool, untilUp: Bool? = nil) {
         self.drain = drain
@@ -88,15 +89,15 @@ public struct PauseNodeRequest: Hashable, Sendable, Codable {
 
 /// The body of ``Endpoints/resumeNode``.
 public struct ResumeNodeRequest: Hashable, Sendable, Codable {
-    /// Also bring back the machines that left the node when it was drained.
+    /// Also migrate back the VMs that were drained from the node.
     public var failback: Bool
     public init(failback: Bool) { self.failback = failback }
 }
 
 public struct DestroyClusterRequest: Hashable, Sendable, Codable {
-    /// Must be the cluster's name, so that nobody destroys another one by a slip. nil only with ``localOnly``.
+    /// Must match the cluster name. Optional with localOnly.
     public var name: ClusterName?
-    /// Only make this node a free one; the others are not asked.
+    /// Only make this node a standalone node.
     public var localOnly: Bool
     public var force: Bool
     public init(name: ClusterName?, localOnly: Bool, force: Bool) {

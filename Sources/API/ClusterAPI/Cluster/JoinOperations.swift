@@ -2,9 +2,9 @@ import ClusterModel
 import Foundation
 
 public struct JoinPreparation: Hashable, Sendable, Codable {
-    /// The 16 bytes that only the token tells.
+    /// The 16-byte secret from the node's join token.
     public var secret: Data
-    /// Who asks, for the log.
+    /// Node that sends the request.
     public var founder: NodeName
     public var cluster: ClusterName
     public init(secret: Data, founder: NodeName, cluster: ClusterName) {
@@ -16,18 +16,18 @@ public struct JoinPreparation: Hashable, Sendable, Codable {
 
 /// A node as it offers itself to a cluster.
 public struct JoinOffer: Hashable, Sendable, Codable {
-    /// Authorises the calls that follow; 32 bytes.
+    /// 32 bytes that authorize the subsequent requests.
     public var session: Data
     public var node: NodeName
     public var addresses: NodeAddresses
     public var apiPort: Int
-    /// Of its corosync; nil when it is not installed.
+    /// Absent if Corosync is not installed.
     public var corosyncVersion: String?
-    /// Its clock, when it answered.
+    /// Current time on the node.
     public var now: Date
     public var facts: NodeFacts
     public var disks: [SharedDiskStatus]
-    /// Why it sees no disks, if asking for them failed.
+    /// Why the node could not list its disks.
     public var diskProblem: String?
     public init(
         session: Data, node: NodeName, addresses: NodeAddresses, apiPort: Int, corosyncVersion: String?, now: Date, facts: NodeFacts,
@@ -68,15 +68,17 @@ public struct MembershipBundle: Hashable, Sendable, Codable {
     public var cluster: ClusterName
     public var node: NodeName
     public var nodeID: NodeID
-    /// Every member as of ``image``, this one included.
+    /// All members in ``image``, including the new node.
     public var nodes: [NodeAddress]
     public var api: CertificateFiles
     public var stream: CertificateFiles
     /// The key of Corosync's links.
     public var corosyncKey: Data
-    /// What corosync.conf is to say at first; the engine follows the configuration from then on.
+    /// Initial contents of corosync.conf. Later versions are derived from the cluster configuration.
     public var corosyncConfiguration: String
-    /// The JSON form of a ``ReplicaImage``: the replica that the node begins with.
+    /// Initial copy of the cluster configuration, as JSON.
+    ///
+    /// The type is ``ReplicaImage``.
     public var image: Data
 
     public init(
@@ -136,9 +138,9 @@ public protocol MemberOperations: Sendable {
 
 /// What a member needs so that its Corosync is heard by the others'.
 public struct CorosyncFilesReply: Hashable, Sendable, Codable {
-    /// corosync.conf; its version tells which is the newest.
+    /// Contents of corosync.conf. Its version identifies the newest copy.
     public var configuration: String
-    /// The key that goes with it.
+    /// Key of Corosync's links.
     public var key: Data
     public init(configuration: String, key: Data) {
         self.configuration = configuration
@@ -155,9 +157,9 @@ public struct MemberOrder: Hashable, Sendable, Codable {
         case leave
     }
     public var action: Action
-    /// Must be the cluster that the node is a member of.
+    /// Must match the cluster that the node is a member of.
     public var clusterID: UUID
-    /// Stop the machines that run there.
+    /// Stop the VMs that are running on the node.
     public var force: Bool
     public init(action: Action, clusterID: UUID, force: Bool) {
         self.action = action

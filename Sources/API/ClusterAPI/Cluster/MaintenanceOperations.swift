@@ -8,11 +8,11 @@ public protocol HostOperations: Sendable {
 }
 
 public struct UpdateClusterRequest: Hashable, Sendable, Codable {
-    /// A folder with packages that lies on every host; nil: what the hosts' own sources have.
+    /// Directory that contains the packages on every host. Absent for the hosts' own package sources.
     public var packages: String?
-    /// The codename of Debian's next release, which the hosts get; nil: they keep theirs.
+    /// Codename of the next Debian release, for example trixie. If absent, the hosts stay on their current release.
     public var release: String?
-    /// Only these; nil for all.
+    /// Nodes to update. Absent for all nodes.
     public var nodes: [NodeName]?
     public init(packages: String?, release: String? = nil, nodes: [NodeName]? = nil) {
         self.packages = packages
@@ -22,12 +22,12 @@ public struct UpdateClusterRequest: Hashable, Sendable, Codable {
 }
 
 public struct ClusterUpdateStatus: Hashable, Sendable, Codable {
-    /// Those that are still to be done; the first is in hand, while it goes on.
+    /// Remaining nodes. While the update is in progress, the first one is being updated.
     public var nodes: [NodeName]
     public var isUnderWay: Bool
-    /// Why it ended before all were done.
+    /// Why the update stopped before all nodes were updated.
     public var problem: String?
-    /// ``ClusterEvent/id`` of the newest event: what follows tells how it goes.
+    /// ID of the newest event. Later events report the progress.
     public var lastEvent: UInt64
     /// Why the update must wait for Ceph before its next step.
     public var cephProblem: String?

@@ -4,9 +4,9 @@ public struct NetworkStatus: Hashable, Sendable, Codable {
     public var network: ClusterNetwork
     /// Send it with a change, to protect against concurrent changes.
     public var revision: Revision?
-    /// Those with an adapter in it, by name.
+    /// VMs that have an adapter in the network.
     public var machines: [VMName]
-    /// By the names of the nodes.
+    /// Status of the network on each node, by node name.
     public var nodes: [String: NetworkReach]
     public init(network: ClusterNetwork, machines: [VMName], nodes: [String: NetworkReach]) {
         self.network = network
@@ -17,9 +17,9 @@ public struct NetworkStatus: Hashable, Sendable, Codable {
 }
 
 public struct HostNetworkRequest: Hashable, Sendable, Codable {
-    /// An uplink that carries addresses of the host, and may be put into a bridge all the same; nil for none.
+    /// Uplink that Apus is allowed to add to a bridge although it has IP addresses of the host.
     public var take: String?
-    /// True changes nothing.
+    /// If true, only preview the changes.
     public var isPlan: Bool?
     public init(take: String? = nil, isPlan: Bool? = nil) {
         self.take = take
@@ -29,9 +29,9 @@ public struct HostNetworkRequest: Hashable, Sendable, Codable {
 
 public struct HostNetworkReport: Hashable, Sendable, Codable {
     public var node: NodeName
-    /// Commands that were run, or would be.
+    /// Commands that were run, or that would be run.
     public var steps: [String]
-    /// What the node has afterwards, by the names of the networks.
+    /// Status of the networks on the node after the changes.
     public var networks: [String: NetworkReach]
     public init(node: NodeName, steps: [String], networks: [String: NetworkReach]) {
         self.node = node

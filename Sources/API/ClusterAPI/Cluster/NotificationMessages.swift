@@ -1,14 +1,15 @@
 import ClusterModel
 
 public struct ReceiverStatus: Hashable, Sendable, Codable {
-    /// Without its secret or password.
+    /// The receiver, without its secret or password.
     public var receiver: NotificationReceiver
+    /// Whether a secret or password is set. Its value is never returned.
     public var hasSecret: Bool
     /// Send it with a change, to protect against concurrent changes.
     public var revision: Revision?
-    /// Events up to this number are known to have been sent, or were before its time. Some after it may have been sent, too.
+    /// Events up to this ID were sent, or occurred before the receiver was added. Some later events may have been sent too.
     public var sentUpTo: UInt64
-    /// Why it has not been reached for a while.
+    /// Why delivery to the receiver has been failing.
     public var problem: String?
     public init(_ record: ReceiverRecord) {
         receiver = record.receiver
@@ -21,8 +22,9 @@ public struct ReceiverStatus: Hashable, Sendable, Codable {
 }
 
 public struct SetReceiverRequest: Hashable, Sendable, Codable {
+    /// Replaces any receiver with the same name.
     public var receiver: NotificationReceiver
-    /// Leave the secret or password as it is, for whoever changes something else. Only while it goes to the same place.
+    /// Keep the current secret or password. Allowed only if the destination does not change.
     public var keepsSecret: Bool?
     public init(receiver: NotificationReceiver, keepsSecret: Bool? = nil) {
         self.receiver = receiver
@@ -34,7 +36,7 @@ public struct SetReceiverRequest: Hashable, Sendable, Codable {
 public struct ReceiverAnswer: Hashable, Sendable, Codable {
     /// The node that sent the test.
     public var node: NodeName
-    /// What the other side said; nil when it did not take it.
+    /// Response of the receiver. Absent if it did not accept the test.
     public var answer: String?
     public var problem: String?
     public init(node: NodeName, answer: String?, problem: String?) {

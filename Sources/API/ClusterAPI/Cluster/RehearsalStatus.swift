@@ -6,12 +6,18 @@ public struct RehearsalStatus: Hashable, Sendable, Codable {
     public var schedule: RehearsalSchedule
     public var revision: Revision
     public var verdict: RehearsalVerdict
+    /// Last rehearsal that passed or failed.
     public var result: RehearsalResult?
+    /// Time of the result.
     public var completedAt: Date?
+    /// Earliest start of the next rehearsal. Absent while one is in progress.
     public var nextAt: Date?
+    /// Task ID of the rehearsal in progress.
     public var task: UUID?
     public var phase: RehearsalPhase?
+    /// Why the last rehearsal ended without a result.
     public var abortReason: String?
+    /// Why a rehearsal that is due cannot start.
     public var waitReason: String?
 
     /// Creates the status without ``nextAt`` and ``waitReason``, which depend on the time.

@@ -3,9 +3,11 @@ import Foundation
 
 /// The request of ``Endpoints/addReplicas``.
 public struct AddReplicasRequest: Hashable, Sendable, Codable {
+    /// A tag also creates a rule for VMs that get the tag later.
     public var selection: VMSelection
-    /// nil keeps the current site.
+    /// Omit it to keep the current site.
     public var site: SiteName?
+    /// Omitted settings keep their values.
     public var options: ReplicationOptions?
 
     public init(selection: VMSelection, site: SiteName?, options: ReplicationOptions? = nil) {
@@ -15,12 +17,13 @@ public struct AddReplicasRequest: Hashable, Sendable, Codable {
 
 /// The request of ``Endpoints/removeReplicas``.
 public struct RemoveReplicasRequest: Hashable, Sendable, Codable {
+    /// A tag also removes its rule.
     public var selection: VMSelection
-    /// Confirms that replicas at this site are deleted.
+    /// Must be true if the selection contains a replica.
     public var deletesReplicas: Bool?
-    /// Confirms that superseded VMs become ordinary VMs, although the other site can be running them.
+    /// Allows the VMs to run at both sites. Must be true if the selection contains a superseded VM.
     public var force: Bool?
-    /// Makes the deletion of replicas permanent. Otherwise, they can be undeleted.
+    /// Deletes the replicas permanently. Otherwise, they can be undeleted until their space is needed.
     public var purgesReplicas: Bool?
 
     public init(selection: VMSelection, deletesReplicas: Bool? = nil, force: Bool? = nil) {
@@ -44,10 +47,11 @@ public struct ReplicationRuleStatus: Hashable, Sendable, Codable {
 
 /// The reply of ``Endpoints/syncReplica``.
 public struct ReplicaSyncResult: Hashable, Sendable, Codable {
-    /// The new recovery point.
+    /// ID of the new recovery point.
     public var point: UUID
     public var capturedAt: Date
     public var changedBytes: UInt64
+    /// Bytes sent after compression.
     public var sentBytes: UInt64
 
     public init(point: UUID, capturedAt: Date, changedBytes: UInt64, sentBytes: UInt64) {

@@ -13,9 +13,9 @@ public struct RepositoryStatus: Hashable, Sendable, Codable {
     public var warnings: [String]
     /// When the last check ended.
     public var checkedAt: Date?
-    /// The part of the data that the last check read; nil if it read all data.
+    /// The part of the data, out of 28, that the last check read. Absent if it read all data.
     public var checkedPart: Int?
-    /// What the last check found; nil if it passed.
+    /// Problems that the last check found. Absent if it passed.
     public var findings: String?
     /// The backups that cannot be restored, newest first.
     public var damaged: [Damaged]
@@ -26,7 +26,7 @@ public struct RepositoryStatus: Hashable, Sendable, Codable {
     public struct Damaged: Hashable, Sendable, Codable {
         /// The backup ID.
         public var id: String
-        /// The name of the VM; nil for a backup of the configuration.
+        /// Absent for a backup of the configuration.
         public var machine: VMName?
         /// When the backup was made.
         public var date: Date
@@ -50,13 +50,13 @@ public struct RepositoryStatus: Hashable, Sendable, Codable {
 public struct RepositoryAccess: Hashable, Sendable, Codable {
     /// A path or an address.
     public var location: String
-    /// The encryption key; nil for the key that the cluster has for the location.
+    /// The encryption key. Absent for the key that the cluster has for the location.
     public var key: Secret?
     /// The login at a REST or S3 server; nil for the stored one.
     public var login: BackupLogin?
-    /// Replaces the connection settings of an S3 repository; nil for the stored ones.
+    /// Settings of an S3 repository. Omit it to keep them, or send {} to reset them.
     public var s3: S3Settings?
-    /// The login at the proxy of an S3 repository; nil for the stored one.
+    /// Credentials for the proxy of an S3 repository. If absent, the stored ones are kept unless the proxy changes.
     public var proxyLogin: BackupLogin?
 
     /// Creates the request.
@@ -99,7 +99,7 @@ public struct RemoveRepositoryRequest: Hashable, Sendable, Codable {
 public struct CheckRepositoryRequest: Hashable, Sendable, Codable {
     /// The location of the repository.
     public var location: String
-    /// True reads all data instead of the next part.
+    /// If true, read all data instead of the next part.
     public var readsAllData: Bool?
     /// IDs of damaged backups to delete before the check.
     public var forget: [String]?
@@ -116,9 +116,9 @@ public struct CheckRepositoryRequest: Hashable, Sendable, Codable {
 public struct RecoverClusterRequest: Hashable, Sendable, Codable {
     /// The location of a repository that the cluster knows.
     public var location: String
-    /// The name or the ID of the lost cluster, if the repository has backups of several.
+    /// The name or ID of the lost cluster, if the repository has several.
     public var cluster: String?
-    /// True starts the VMs that were running at the time of the backup.
+    /// If true, start the VMs that were running.
     public var start: Bool?
 
     /// Creates the request.

@@ -3,7 +3,7 @@ import Foundation
 
 /// Backs up one VM outside the schedule of its plans.
 public struct BackUpNowRequest: Hashable, Sendable, Codable {
-    /// nil for every plan that includes the VM.
+    /// Absent for every plan that includes the VM.
     public var plan: BackupPlanName?
 
     /// Creates a request.
@@ -12,11 +12,11 @@ public struct BackUpNowRequest: Hashable, Sendable, Codable {
 
 /// Replaces the disks and hardware of an existing VM with those of a backup.
 public struct InPlaceRestoreRequest: Hashable, Sendable, Codable {
-    /// A backup ID; see ``BackupSelection/id``.
+    /// A backup ID, or at least 8 characters of it.
     public var id: String
-    /// nil for the volume of the VM's first disk.
+    /// Volume label. Absent for the volume of the VM's first disk.
     public var volume: String?
-    /// See ``RestoreBackupRequest/start``.
+    /// If true, start the VM immediately with thin disks. Otherwise, the disks are copied first and the VM is left stopped.
     public var start: Bool?
 
     /// Creates a request.
@@ -26,7 +26,9 @@ public struct InPlaceRestoreRequest: Hashable, Sendable, Codable {
 /// Selects files in a backup for a download. The fields are those of ``RestoreFilesRequest``.
 public struct PrepareDownloadRequest: Hashable, Sendable, Codable {
     public var machine: VMName
+    /// Absent for the newest backup.
     public var id: String?
+    /// Paths as they appear in the guest.
     public var paths: [String]
     public var fileSystem: String?
 
@@ -62,19 +64,8 @@ public struct FileReply: Hashable, Sendable, Codable {
     public init(path: String) { self.path = path }
 }
 
-extension BackUpNowRequest: Described {
-    public static var notes: [String: Note] { ["plan": "Absent for every plan that includes the VM."] }
-}
-extension InPlaceRestoreRequest: Described {
-    public static var notes: [String: Note] {
-        [
-            "id": "A backup ID, or at least 8 characters of it.", "volume": "Volume label. Absent for the volume of the VM's first disk.",
-            "start": "If true, start the VM immediately with thin disks. Otherwise, the disks are copied first and the VM is left stopped.",
-        ]
-    }
-}
-extension PrepareDownloadRequest: Described {
-    public static var notes: [String: Note] { ["id": "Absent for the newest backup.", "paths": "Paths as they appear in the guest."] }
-}
+extension BackUpNowRequest: Described {}
+extension InPlaceRestoreRequest: Described {}
+extension PrepareDownloadRequest: Described {}
 extension PreparedDownload: Described {}
 extension FileReply: Described {}

@@ -4,8 +4,12 @@ import Foundation
 /// Selects the VMs of a failover, a failback, a test or a confirmation.
 public struct SiteFailoverRequest: Hashable, Sendable, Codable, Described {
     public var vms: VMSelection
+    /// For a failover or test of one VM, the ID of a recovery point or a unique prefix. Absent for the newest point.
     public var point: String?
+    /// Fail over although the primary site responds and runs the VM, or although the VM could not start. For a test, create the copy
+    /// although a failover could not start the VM.
     public var force: Bool?
+    /// Commit the failover at once. This deletes the other recovery points, unless they are pinned.
     public var commit: Bool?
 
     /// Creates the request.
@@ -19,17 +23,6 @@ public struct SiteFailoverRequest: Hashable, Sendable, Codable, Described {
         if point != nil, vms.names?.count != 1 { return "A recovery point belongs to one VM. Specify exactly one VM with --point." }
         return point?.isEmpty == true ? "The ID of the recovery point is empty." : nil
     }
-
-    public static var notes: [String: Note] {
-        [
-            "point": "For a failover or test of one VM, the ID of a recovery point or a unique prefix. Absent for the newest point.",
-            "commit": "Commit the failover at once. This deletes the other recovery points, unless they are pinned.",
-            "force": """
-            Fail over although the primary site responds and runs the VM, or although the VM could not start. \
-            For a test, create the copy although a failover could not start the VM.
-            """,
-        ]
-    }
 }
 
 /// What a disaster failover would do to one VM. Plans are listed in start order.
@@ -40,14 +33,21 @@ public struct SiteFailoverPlan: Hashable, Sendable, Codable, Described {
     }
 
     public var vm: VMName
+    /// The name of the primary site, or its ID if the pairing was revoked.
     public var site: String
+    /// The state of the VM at the primary site.
     public var primary: Primary
+    /// The ID of the recovery point.
     public var point: UUID?
+    /// The age of the recovery point. It lacks all later writes.
     public var dataLossSeconds: Int?
+    /// Why the VM cannot fail over. Absent if it can.
     public var problem: String?
     /// The protection that the VM lacks after the failover. Several VMs can share a message.
     public var warnings: [String]?
+    /// The node that would start the VM.
     public var node: NodeName?
+    /// True for a stale replica that was not selected by name. Its problem is not a failure.
     public var isSkipped: Bool?
     public var isApplicationConsistent: Bool?
 
@@ -57,24 +57,22 @@ public struct SiteFailoverPlan: Hashable, Sendable, Codable, Described {
         (self.site, self.primary) = (site, primary)
         isApplicationConsistent = found.details?.isApplicationConsistent
     }
-
-    public static var notes: [String: Note] {
-        SiteFailoverResult.pointNotes.merging([
-            "site": "The name of the primary site, or its ID if the pairing was revoked.",
-            "primary": "The state of the VM at the primary site.", "problem": "Why the VM cannot fail over. Absent if it can.",
-            "node": "The node that would start the VM.",
-        ]) { $1 }
-    }
 }
 
 /// The result of a ``SiteFailoverRequest`` for one VM. A VM that fails does not stop the others.
 public struct SiteFailoverResult: Hashable, Sendable, Codable, Described {
+    /// The VM, or its test copy.
     public var vm: VMName
     public var node: NodeName?
+    /// The ID of the recovery point.
     public var point: UUID?
+    /// The age of the recovery point. It lacks all later writes.
     public var dataLossSeconds: Int?
+    /// Why the operation failed for this VM. Absent on success.
     public var problem: String?
+    /// True for a stale replica that was not selected by name. Its problem is not a failure.
     public var isSkipped: Bool?
+    /// Only in responses between nodes.
     public var details: RecoveryPointDetails?
     /// True for a template, which a failover does not start.
     public var isTemplate: Bool?
@@ -89,23 +87,6 @@ public struct SiteFailoverResult: Hashable, Sendable, Codable, Described {
     ) {
         self.isSkipped = isSkipped
         (self.vm, self.node, self.point, self.dataLossSeconds, self.problem) = (vm, node, point, dataLossSeconds, problem)
-    }
-
-    static var pointNotes: [String: Note] {
-        [
-            "point": "The ID of the recovery point.", "dataLossSeconds": "The age of the recovery point. It lacks all later writes.",
-            "isSkipped": "True for a stale replica that was not selected by name. Its problem is not a failure.",
-        ]
-    }
-
-    public static var notes: [String: Note] {
-        pointNotes.merging([
-            "vm": "The VM, or its test copy.", "problem": "Why the operation failed for this VM. Absent on success.",
-            "details": "Only in responses between nodes.", "deletedPoints": "The recovery points that the failover has deleted.",
-            "warnings": "What the failover has deleted or converted.",
-        ]) {
-            $1
-        }
     }
 }
 
@@ -134,8 +115,9 @@ public struct SiteFailoverStep: Hashable, Sendable, Codable, Described {
 
     public var action: Action
     public var vm: UUID
+    /// The ID of a recovery point or a unique prefix. Absent for the newest point.
     public var point: String?
-    /// See ``SiteFailoverRequest/commit``.
+    /// Whether the failover is committed at once, which deletes the other recovery points unless they are pinned.
     public var commit: Bool?
     /// For `promote`, true if ``commit`` is set only because the volume cannot keep the recovery points. An older node ignores it.
     public var lacksSpace: Bool?
@@ -148,22 +130,15 @@ public struct SiteFailoverStep: Hashable, Sendable, Codable, Described {
 
     /// Creates the step.
     public init(_ action: Action, vm: UUID, point: String? = nil) { (self.action, self.vm, self.point) = (action, vm, point) }
-
-    public static var notes: [String: Note] { ["point": "The ID of a recovery point or a unique prefix. Absent for the newest point."] }
 }
 
 /// What the running nodes know about the ownership of replicated VMs. A complete outage of the cluster erases it.
 public struct SiteClearance: Hashable, Sendable, Codable, Described {
+    /// The sites that have responded since the last complete outage of this cluster.
     public var sites: [UUID]
+    /// The VMs whose ownership an administrator has confirmed since their other site last responded.
     public var vms: [UUID]
 
     /// Creates the clearance, without duplicates.
     public init(sites: [UUID] = [], vms: [UUID] = []) { (self.sites, self.vms) = (Set(sites).sorted(), Set(vms).sorted()) }
-
-    public static var notes: [String: Note] {
-        [
-            "sites": "The sites that have responded since the last complete outage of this cluster.",
-            "vms": "The VMs whose ownership an administrator has confirmed since their other site last responded.",
-        ]
-    }
 }

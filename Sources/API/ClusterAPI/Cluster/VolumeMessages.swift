@@ -3,7 +3,7 @@ import Foundation
 
 /// Selects a volume.
 public struct VolumeRequest: Hashable, Sendable, Codable {
-    /// The volume's label or its disk ID.
+    /// Label or disk ID.
     public var volume: String
     /// Creates a request for a label or disk ID.
     public init(volume: String) { self.volume = volume }
@@ -11,10 +11,10 @@ public struct VolumeRequest: Hashable, Sendable, Codable {
 
 /// The body of ``Endpoints/addLocalVolume``.
 public struct AddLocalVolumeRequest: Hashable, Sendable, Codable {
-    /// The absolute path of a file or block device on the node.
+    /// Absolute path of a directory, file or block device on the node.
     public var path: String
     public var label: String
-    /// The size of a new file; nil for a block device or an existing volume.
+    /// Size of a new file. Absent for a block device or an existing volume.
     public var byteCount: UInt64?
     /// Creates a request for a volume at `path`.
     public init(path: String, label: String, byteCount: UInt64? = nil) {
@@ -26,7 +26,7 @@ public struct AddLocalVolumeRequest: Hashable, Sendable, Codable {
 public struct AddCephVolumeRequest: Hashable, Sendable, Codable {
     public var image: RBDImage
     public var label: String
-    /// The size of a new image; nil for an existing one.
+    /// Size of a new image. Absent for an existing image.
     public var byteCount: UInt64?
     /// Creates a request for a volume on `image`.
     public init(image: RBDImage, label: String, byteCount: UInt64? = nil) {
@@ -36,10 +36,13 @@ public struct AddCephVolumeRequest: Hashable, Sendable, Codable {
 
 /// The body of ``Endpoints/updateCephVolume``. Settings that are nil keep their value.
 public struct UpdateCephVolumeRequest: Hashable, Sendable, Codable {
-    /// The volume's label or its disk ID.
+    /// Label or disk ID.
     public var volume: String
+    /// Absent to keep the monitors.
     public var monitors: [String]?
+    /// Absent to keep the user.
     public var user: String?
+    /// Absent to keep the key.
     public var key: Secret?
     /// Creates a request to change `volume`.
     public init(volume: String, monitors: [String]? = nil, user: String? = nil, key: Secret? = nil) {
@@ -49,9 +52,9 @@ public struct UpdateCephVolumeRequest: Hashable, Sendable, Codable {
 
 /// The body of ``Endpoints/growVolume``.
 public struct GrowVolumeRequest: Hashable, Sendable, Codable {
-    /// The volume's label or its disk ID.
+    /// Label or disk ID.
     public var volume: String
-    /// The new size of a local file or Ceph image; nil if the disk has grown already.
+    /// New size of a local file or Ceph image. Absent if the disk has grown already.
     public var byteCount: UInt64?
     /// Creates a request to grow `volume`.
     public init(volume: String, byteCount: UInt64? = nil) { (self.volume, self.byteCount) = (volume, byteCount) }
@@ -59,9 +62,9 @@ public struct GrowVolumeRequest: Hashable, Sendable, Codable {
 
 /// The body of ``Endpoints/drainVolume``.
 public struct DrainVolumeRequest: Hashable, Sendable, Codable {
-    /// The volume's label or its disk ID.
+    /// Label or disk ID.
     public var volume: String
-    /// The destination volume; nil selects the one with the most free space for each object.
+    /// Label or disk ID. Absent for the volume with the most free space.
     public var destination: String?
     /// Creates a request to drain `volume`.
     public init(volume: String, destination: String? = nil) { (self.volume, self.destination) = (volume, destination) }
@@ -87,7 +90,7 @@ public enum VolumeStep: Hashable, Sendable, Codable {
 public struct VolumeStepRequest: Hashable, Sendable, Codable {
     /// The work to do.
     public var step: VolumeStep
-    /// The log entry that the node must have applied first.
+    /// Configuration log entry that the node must apply first.
     public var index: UInt64
     /// Creates a request that is based on the configuration at `index`.
     public init(step: VolumeStep, index: UInt64) { (self.step, self.index) = (step, index) }

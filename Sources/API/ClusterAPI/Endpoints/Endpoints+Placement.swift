@@ -49,13 +49,9 @@ public struct WhatIfRequest: Hashable, Sendable, Codable {
 
 /// The request of ``Endpoints/moveMachine``.
 public struct MoveMachineRequest: Hashable, Sendable, Codable, Described {
-    /// The destination; nil for the best other node.
+    /// Destination. Absent for the best other node. If it is the owner, the VM stays there, also at its first start.
     public var node: NodeName?
 
     /// Creates a request.
     public init(node: NodeName?) { self.node = node }
-
-    public static var notes: [String: Note] {
-        ["node": "Destination. Absent for the best other node. If it is the owner, the VM stays there, also at its first start."]
-    }
 }

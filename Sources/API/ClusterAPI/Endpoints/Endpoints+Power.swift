@@ -37,26 +37,20 @@ extension Endpoints {
 
 /// The body of ``Endpoints/restartMachine``.
 public struct RestartMachineRequest: Hashable, Sendable, Codable, Described {
-    /// Whether the VM is powered off without a guest shutdown.
+    /// Power off the VM instead of shutting down the guest.
     public var force: Bool
 
     /// Creates the request.
     public init(force: Bool) { self.force = force }
-
-    public static var notes: [String: Note] { ["force": "Power off the VM instead of shutting down the guest."] }
 }
 
 /// The body of ``Endpoints/convertDisks``.
 public struct ConvertDisksRequest: Hashable, Sendable, Codable, Described {
-    /// Whether the disks become thin or thick.
+    /// True converts to thin provisioning, false to thick.
     public var isThin: Bool
-    /// The names of the disks; nil for all.
+    /// Names of the disks. Absent for all disks.
     public var disks: [String]?
 
     /// Creates the request.
     public init(isThin: Bool, disks: [String]? = nil) { (self.isThin, self.disks) = (isThin, disks) }
-
-    public static var notes: [String: Note] {
-        ["isThin": "True converts to thin provisioning, false to thick.", "disks": "Names of the disks. Absent for all disks."]
-    }
 }

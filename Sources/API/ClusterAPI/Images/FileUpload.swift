@@ -2,10 +2,10 @@ public import Foundation
 
 /// The body of ``Endpoints/beginUpload``. The same file is the one that is alike in all of it.
 public struct UploadRequest: Hashable, Sendable, Codable {
-    /// As it is called where it comes from.
+    /// Name of the file on the client.
     public var fileName: String
     public var byteCount: UInt64
-    /// When it was changed last, as far as that is known.
+    /// Modification time of the file. With the name and size, it identifies the file so that you can resume the upload.
     public var changedAt: Date?
     public init(fileName: String, byteCount: UInt64, changedAt: Date? = nil) {
         self.fileName = fileName
@@ -17,10 +17,10 @@ public struct UploadRequest: Hashable, Sendable, Codable {
 /// A file on its way to the node that was asked. One that nobody goes on with is removed after a day.
 public struct FileUpload: Hashable, Sendable, Codable {
     public var id: UUID
-    /// For ``AddImageRequest/path`` at the same node, once all of it is there. It is removed when it has become an image.
+    /// Path to pass to POST /v1/images on the same node when the upload is complete. The file is removed when it becomes an image.
     public var path: String
     public var byteCount: UInt64
-    /// What is there, from the beginning of the file.
+    /// Number of bytes received, counted from the start of the file.
     public var receivedByteCount: UInt64
     public init(id: UUID, path: String, byteCount: UInt64, receivedByteCount: UInt64) {
         self.id = id
@@ -42,19 +42,8 @@ public struct BinaryContent: Hashable, Sendable, Codable {
     }
 }
 
-extension UploadRequest: Described {
-    public static var notes: [String: Note] {
-        ["changedAt": "Modification time of the file. With the name and size, it identifies the file so that you can resume the upload."]
-    }
-}
-extension FileUpload: Described {
-    public static var notes: [String: Note] {
-        [
-            "path": "Path to pass to POST /v1/images on the same node when the upload is complete.",
-            "receivedByteCount": "Number of bytes received, counted from the start of the file.",
-        ]
-    }
-}
+extension UploadRequest: Described {}
+extension FileUpload: Described {}
 extension BinaryContent: Described {
     public static var schema: Schema { .text(format: "binary") }
     public static var schemaName: String? { nil }

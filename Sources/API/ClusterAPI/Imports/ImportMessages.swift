@@ -13,20 +13,13 @@ public struct ImportKey: Hashable, Described {
 
 /// Asks a node to connect to a libvirt or Proxmox VE host.
 public struct ImportHostRequest: Hashable, Described {
-    /// `[USER@]HOST[:PORT]`, with or without `ssh://`.
+    /// [USER@]HOST[:PORT] of the SSH server. The prefix ssh:// is optional.
     public var host: String
-    /// The fingerprint of the host key that the administrator has confirmed.
+    /// Fingerprint of the host key to trust from now on. The host must present this key.
     public var hostKey: String?
 
     /// Creates a request.
     public init(host: String, hostKey: String? = nil) { (self.host, self.hostKey) = (host, hostKey) }
-
-    public static var notes: [String: Note] {
-        [
-            "host": "[USER@]HOST[:PORT] of the SSH server.",
-            "hostKey": "Fingerprint of the host key to trust from now on. The host must present this key.",
-        ]
-    }
 }
 
 /// Whether a node can log in to a source host.
@@ -42,24 +35,16 @@ public enum ImportHostAccess: String, Hashable, CaseIterable, Described {
 public struct ImportHost: Hashable, Described {
     public var node: NodeName
     public var access: ImportHostAccess
-    /// The node's line for `authorized_keys` on the source host.
+    /// SSH key of the node. Add it to authorized_keys on the source host.
     public var publicKey: String
-    /// The fingerprint that the administrator must confirm.
+    /// Fingerprint of an unknown or changed host key. Verify it, and send it with the next request.
     public var hostKey: String?
-    /// Empty unless the node can log in.
+    /// Empty unless access is ready.
     public var vms: [ImportCandidate] = []
 
     /// Describes a host without its VMs.
     public init(node: NodeName, access: ImportHostAccess, publicKey: String) {
         (self.node, self.access, self.publicKey) = (node, access, publicKey)
-    }
-
-    public static var notes: [String: Note] {
-        [
-            "publicKey": "SSH key of the node. Add it to authorized_keys on the source host.",
-            "hostKey": "Fingerprint of an unknown or changed host key. Verify it, and send it with the next request.",
-            "vms": "Empty unless access is ready.",
-        ]
     }
 }
 
@@ -70,14 +55,12 @@ public enum ImportSourceState: String, Hashable, CaseIterable, Described { case 
 public struct ImportCandidate: Hashable, Described {
     /// The name on the source host.
     public var name: String
-    /// The value for ``ImportRequest/source``.
+    /// Address of the VM for POST /v1/imports.
     public var source: String
     public var state: ImportSourceState
 
     /// Describes a VM.
     public init(name: String, source: String, state: ImportSourceState) { (self.name, self.source, self.state) = (name, source, state) }
-
-    public static var notes: [String: Note] { ["source": "Address of the VM for POST /v1/imports."] }
 }
 
 /// The firmware that an imported guest was installed with.
@@ -85,40 +68,29 @@ public enum ImportFirmware: String, Hashable, CaseIterable, Described { case bio
 
 /// The source of an import, and the settings that override those of the source.
 public struct ImportRequest: Hashable, Described {
-    /// `ssh://USER@HOST/VM`, or an absolute path on the node, such as ``FileUpload/path``.
+    /// ssh://USER@HOST/VM, or the absolute path of a file on the node, such as the path of an upload.
     public var source: String
-    /// Whether the source VM keeps running until a cutover.
+    /// Copy the disks while the source VM runs, and wait for a cutover. Requires an ssh:// source.
     public var isWarm: Bool?
     public var name: VMName?
     public var memoryMiB: Int?
     public var vcpus: Int?
     public var firmware: ImportFirmware?
-    /// Overrides the Secure Boot setting of the source.
+    /// Enable or disable Secure Boot. The default is the setting of the source.
     public var secureBoot: Bool?
-    /// Overrides whether the VM has a TPM.
+    /// Add or omit a TPM. The default is the setting of the source.
     public var tpm: Bool?
     public var diskBus: DiskBus?
     public var adapterModel: AdapterModel?
-    /// The value of ``VMInterface/link`` for each source network.
+    /// Bridge or cluster network (network:NAME) for each source network.
     public var bridges: [String: String]?
-    /// The same for all other source networks.
+    /// Bridge or cluster network for all other source networks.
     public var defaultBridge: String?
+    /// Label of the volume. The default is the volume with the most free space.
     public var volume: String?
 
     /// Creates a request for a cold import with the settings of the source.
     public init(source: String) { self.source = source }
-
-    public static var notes: [String: Note] {
-        [
-            "source": "ssh://USER@HOST/VM, or the absolute path of a file on the node, such as the path of an upload.",
-            "isWarm": "Copy the disks while the source VM runs, and wait for a cutover. Requires an ssh:// source.",
-            "secureBoot": "Enable or disable Secure Boot. The default is the setting of the source.",
-            "tpm": "Add or omit a TPM. The default is the setting of the source.",
-            "bridges": "Bridge or cluster network (network:NAME) for each source network.",
-            "defaultBridge": "Bridge or cluster network for all other source networks.",
-            "volume": "Label of the volume. The default is the volume with the most free space.",
-        ]
-    }
 }
 
 /// A network of the source VM, and where the import connects it.
@@ -133,8 +105,9 @@ public struct ImportNetwork: Hashable, Described {
 
 /// The VM that an import would create.
 public struct ImportPreview: Hashable, Described {
+    /// A disk of size 0 gets the size of its image.
     public var definition: VMDefinition
-    /// nil for a file.
+    /// Absent for a file.
     public var sourceState: ImportSourceState?
     /// The source path of each disk.
     public var images: [String: String] = [:]
@@ -143,22 +116,13 @@ public struct ImportPreview: Hashable, Described {
     public var hardware: [String] = []
     /// The settings that are omitted or changed.
     public var warnings: [String] = []
-    /// The warnings with their outcome and source keys; nil from a node with an older version.
+    /// The warnings with their outcome. Every setting of the source that is not listed here is carried over. Absent from older versions.
     public var findings: [ImportFinding]?
-    /// Why the import would be rejected.
+    /// Why the import would be rejected. Empty if it can start.
     public var problems: [String] = []
 
     /// Creates a preview without findings.
     public init(definition: VMDefinition) { self.definition = definition }
-
-    public static var notes: [String: Note] {
-        [
-            "definition": "A disk of size 0 gets the size of its image.", "sourceState": "Absent for a file.",
-            "images": "Source path of each disk.", "hardware": "Selected disk buses and adapter models, with reasons.",
-            "warnings": "Settings that are omitted or changed.", "problems": "Why the import would be rejected. Empty if it can start.",
-            "findings": "The warnings with their outcome. Every setting of the source that is not listed here is carried over.",
-        ]
-    }
 }
 
 /// Ends a warm import.
@@ -166,9 +130,9 @@ public struct CutoverRequest: Hashable, Described {
     /// The default of ``timeoutSeconds``.
     public static let defaultTimeoutSeconds = 300
 
-    /// Whether the imported VM starts; nil for true.
+    /// Start the imported VM. The default is true.
     public var start: Bool?
-    /// Whether the source VM is powered off after the timeout.
+    /// Power off the source VM after the timeout. Otherwise, the cutover fails and the import continues.
     public var force: Bool?
     /// How long the source guest may take to shut down.
     public var timeoutSeconds: Int?
@@ -179,36 +143,23 @@ public struct CutoverRequest: Hashable, Described {
     }
 
     public static var notes: [String: Note] {
-        [
-            "start": "Start the imported VM. The default is true.",
-            "force": "Power off the source VM after the timeout. Otherwise, the cutover fails and the import continues.",
-            "timeoutSeconds": "Time for the source guest to shut down. The default is \(defaultTimeoutSeconds).",
-        ]
+        ["timeoutSeconds": "Time for the source guest to shut down. The default is \(defaultTimeoutSeconds)."]
     }
 }
 
 /// Cancels an import.
 public struct CancelImportRequest: Hashable, Described {
-    /// Whether the import ends even if the source host cannot be cleaned up.
+    /// End the import even if the source host cannot be cleaned up.
     public var force: Bool?
 
     /// Creates a request.
     public init(force: Bool? = nil) { self.force = force }
-
-    public static var notes: [String: Note] { ["force": "End the import even if the source host cannot be cleaned up."] }
 }
 
 extension ImportPhase: Described {}
 extension ImportOutcome: Described {}
 
-extension ImportFinding: Described {
-    public static var notes: [String: Note] {
-        [
-            "outcome": "What happens to the settings. Ignored settings have no effect on the guest.",
-            "settings": "Keys in the source. A key includes all keys below it.",
-        ]
-    }
-}
+extension ImportFinding: Described {}
 
 /// The state of an import.
 public struct ImportStatus: Hashable, Described {
@@ -221,11 +172,11 @@ public struct ImportStatus: Hashable, Described {
     public var phase = ImportPhase.copying
     public var startedAt: Date
     public var endedAt: Date?
-    /// The progress; nil after the end.
+    /// Step and progress. Absent after the import has ended.
     public var task: ClusterTask?
-    /// The start of the last complete pass.
+    /// Start of the last complete pass over the disks.
     public var syncedAt: Date?
-    /// The last error. An import that has not ended retries.
+    /// Last error. An import that has not ended retries automatically.
     public var problem: String?
     /// The time from the detection of the source's power-off until the VM had started.
     public var cutoverSeconds: Double?
@@ -233,14 +184,5 @@ public struct ImportStatus: Hashable, Described {
     /// Describes a new import.
     public init(name: VMName, node: NodeName, source: String, isWarm: Bool, startedAt: Date) {
         (self.name, self.node, self.source, self.isWarm, self.startedAt) = (name, node, source, isWarm, startedAt)
-    }
-
-    public static var notes: [String: Note] {
-        [
-            "name": "Name of the new VM.", "task": "Step and progress. Absent after the import has ended.",
-            "syncedAt": "Start of the last complete pass over the disks.",
-            "problem": "Last error. An import that has not ended retries automatically.",
-            "cutoverSeconds": "Time from the detection of the source's power-off until the VM had started.",
-        ]
     }
 }

@@ -9,9 +9,9 @@ public struct TaskReport: Hashable, Described {
 
     /// The status and progress.
     public var task: ClusterTask
-    /// The response to the request that started the task.
+    /// Response to the request that started the task. Only the same user and administrators receive it.
     public var result: TaskResult?
-    /// The error of the request that started the task.
+    /// Error of the request that started the task. For older tasks, only task.problem is available.
     public var error: APIError?
 
     /// Creates a report.
@@ -42,12 +42,6 @@ public struct TaskReport: Hashable, Described {
     }
 
     /// Descriptions for the OpenAPI document.
-    public static var notes: [String: Note] {
-        [
-            "result": "Response to the request that started the task. Only the same user and administrators receive it.",
-            "error": "Error of the request that started the task. For older tasks, only task.problem is available.",
-        ]
-    }
 }
 
 /// The JSON response of any endpoint.

@@ -29,9 +29,9 @@ public struct AuditQuery: Hashable, Sendable, Codable {
     /// The valid values of ``limit``.
     public static let limits = 1...5_000
 
-    /// Words that a record must contain, in any letter case.
+    /// Words that a record must contain. The comparison ignores case.
     public var text: String?
-    /// The maximum number of records.
+    /// Maximum number of records, from 1 to 5000.
     public var limit: Int
 
     /// Creates a query.
@@ -49,10 +49,6 @@ public struct AuditReport: Hashable, Sendable, Codable {
     public init(records: [AuditRecord], warnings: [String]) { (self.records, self.warnings) = (records, warnings) }
 }
 
-extension AuditRecord: Described {
-    public static var notes: [String: Note] { ["result": "done, accepted if the request continues as a task, or an error code."] }
-}
-extension AuditQuery: Described {
-    public static var notes: [String: Note] { ["text": "Words that a record must contain.", "limit": "From 1 to 5000."] }
-}
+extension AuditRecord: Described {}
+extension AuditQuery: Described {}
 extension AuditReport: Described {}

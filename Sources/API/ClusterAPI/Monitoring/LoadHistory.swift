@@ -18,14 +18,14 @@ public struct LoadHistory: Hashable, Sendable, Codable {
         /// In the place of a value where nothing was measured.
         public static let unknown = -1.0
         public var figure: Figure
-        /// The mean of each step, the newest last.
+        /// Average of each interval, newest last. -1 means that there is no measurement.
         public var values: [Double]
         public init(figure: Figure, values: [Double]) {
             self.figure = figure
             self.values = values
         }
     }
-    /// Of the first value.
+    /// Time of the first value.
     public var beginsAt: Date
     public var stepSeconds: Int
     public var curves: [Curve]
@@ -38,8 +38,9 @@ public struct LoadHistory: Hashable, Sendable, Codable {
 
 /// Something that is full within a year if it goes on growing as in the last months.
 public struct CapacityWarning: Hashable, Sendable, Codable {
-    /// The label of a volume; nil for the memory that the hosts may promise to machines.
+    /// Volume label. Absent if the warning is about the memory that the hosts can commit to VMs.
     public var volume: String?
+    /// Estimated time when it is full, based on the growth of recent months.
     public var fullAt: Date
     public init(volume: String?, fullAt: Date) {
         self.volume = volume
@@ -50,14 +51,6 @@ public struct CapacityWarning: Hashable, Sendable, Codable {
 extension LoadHistory.Figure: Described { public static var schemaName: String? { "LoadFigure" } }
 extension LoadHistory.Curve: Described {
     public static var schemaName: String? { "LoadCurve" }
-    public static var notes: [String: Note] { ["values": "Average of each interval, newest last. -1 means that there is no measurement."] }
 }
-extension LoadHistory: Described { public static var notes: [String: Note] { ["beginsAt": "Time of the first value."] } }
-extension CapacityWarning: Described {
-    public static var notes: [String: Note] {
-        [
-            "volume": "Volume label. Absent if the warning is about the memory that the hosts can commit to VMs.",
-            "fullAt": "Estimated time when it is full, based on the growth of recent months.",
-        ]
-    }
-}
+extension LoadHistory: Described {}
+extension CapacityWarning: Described {}

@@ -3,16 +3,16 @@ import ClusterModel
 /// How busy a node was in the last two seconds, and each machine that it runs.
 public struct NodeLoad: Hashable, Sendable, Codable {
     public var node: NodeName
-    /// The part of all its processors that was in use: 0 to 1.
+    /// CPU utilization of the node, from 0 to 1.
     public var cpu: Double
     /// The number of logical CPUs; nil from an older version.
     public var cpuCount: Int?
     public var memoryBytes: UInt64
-    /// What a new program could not have: `MemTotal` less `MemAvailable` (proc(5)).
+    /// Memory that is not available to new programs: `MemTotal` minus `MemAvailable` (proc(5)).
     public var memoryUsedBytes: UInt64
-    /// ``cpu`` of each of the last 60 minutes, the newest last; fewer where the node service runs for less.
+    /// CPU utilization for each of the last 60 minutes, newest last. Shorter if the node service started recently.
     public var history: [Double]
-    /// Those that run here and belong here, sorted by name.
+    /// VMs that are running on the node, sorted by name.
     public var machines: [MachineLoad]
 
     public init(node: NodeName, cpu: Double, memoryBytes: UInt64, memoryUsedBytes: UInt64, history: [Double], machines: [MachineLoad]) {
@@ -28,12 +28,14 @@ public struct NodeLoad: Hashable, Sendable, Codable {
 /// How busy a machine was in the last two seconds.
 public struct MachineLoad: Hashable, Sendable, Codable {
     public var name: VMName
-    /// What its QEMU took of the host's processors, by its number of vCPUs: 0 to 1.
+    /// Utilization of the vCPUs, from 0 to 1.
     public var cpu: Double
-    /// From its disks. Zero with a fixed list of nodes, where nobody counts: each QEMU has sessions of its own to the SAN.
+    /// Disk read rate. With a fixed list of nodes, this value and writeBytesPerSecond are 0.
+    ///
+    /// With a static node list, each QEMU has its own SAN sessions, so no data path counts the bytes.
     public var readBytesPerSecond: UInt64
     public var writeBytesPerSecond: UInt64
-    /// By the guest, from its networks.
+    /// Network traffic that the guest receives.
     public var receivedBytesPerSecond: UInt64
     public var sentBytesPerSecond: UInt64
 

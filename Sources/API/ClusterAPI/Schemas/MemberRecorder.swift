@@ -21,7 +21,8 @@ struct MemberRecorder: Decoder {
         if let stray = type.notes.keys.first(where: { name in !found.contains { $0.name == name } }) {
             fatalError("\(type) has a note on \(stray), which it does not read.")
         }
-        return found
+        let descriptions = FieldDescriptions.of(type)
+        return found.map { .init($0.name, $0.schema, optional: $0.isOptional, $0.note ?? descriptions[$0.name]) }
     }
 
     func container<Key: CodingKey>(keyedBy type: Key.Type) throws -> KeyedDecodingContainer<Key> {

@@ -11,13 +11,4 @@ extension ClusterBackupFile: Described {
         ])
     }
 }
-extension RestoreClusterRequest: Described {
-    public static var notes: [String: Note] {
-        [
-            "backup": "Contents of the backup file.",
-            "formerNodesAreOff":
-                "Confirms that no node of the previous cluster is running, or will start again with its existing cluster data.",
-            "start": "Start the VMs that were running when the backup was created.",
-        ]
-    }
-}
+extension RestoreClusterRequest: Described {}

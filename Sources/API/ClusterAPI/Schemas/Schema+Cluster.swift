@@ -6,102 +6,30 @@ extension WitnessChoice: Described { public static var schema: Schema { .text(pa
 extension ClusterChange.Kind: Described {}
 extension ClusterChange.Outcome: Described {}
 extension ClusterChange.Step: Described {}
-extension ClusterChange: Described {
-    public static var notes: [String: Note] {
-        [
-            "subject": "Name of the affected cluster or node.",
-            "outcome": "Absent while the operation is in progress.",
-            "message": "The result, or why the operation failed and what to do.",
-        ]
-    }
-}
-
+extension ClusterChange: Described {}
 extension Membership.State: Described {}
-extension Membership: Described { public static var notes: [String: Note] { ["note": "Explanation of the state, or what to do."] } }
-
-extension TokenRequest: Described {
-    public static var notes: [String: Note] { ["lifetimeSeconds": .init(.integer(minimum: 60), "At most 86400.")] }
-}
-extension TokenReply: Described {
-    public static var notes: [String: Note] {
-        [
-            "token": "One-time join token. Use it on another node to add this node to a cluster.",
-            "port": .init(.integer(minimum: 1)),
-        ]
-    }
-}
-extension CreateClusterRequest: Described {
-    public static var notes: [String: Note] {
-        [
-            "nodes": "If empty, the node that handles the request and the nodes of the join tokens.",
-            "tokens": "One join token for each node, except the node that handles the request.",
-            "force": "Destroy existing data on the witness disk.",
-            "validation": "Validation result to record in the event log.",
-            "restore": "Backup of a previous cluster to restore into the new cluster.",
-        ]
-    }
-}
-extension PriorValidation: Described { public static var notes: [String: Note] { ["run": "Absent if validation was skipped."] } }
-extension AddNodeRequest: Described {
-    public static var notes: [String: Note] { ["validation": "Validation result to record in the event log."] }
-}
-extension ForceRequest: Described {
-    public static var notes: [String: Note] { ["force": "Continue even if the node does not respond or is running VMs."] }
-}
-extension PauseNodeRequest: Described {
-    public static var notes: [String: Note] {
-        [
-            "drain": "Also migrate all VMs off the node.",
-            "untilUp": "Pause the node only until it next comes up. VMs that cannot migrate are shut down.",
-        ]
-    }
-}
-extension ResumeNodeRequest: Described {
-    public static var notes: [String: Note] { ["failback": "Also migrate back the VMs that were drained from the node."] }
-}
+extension Membership: Described {}
+extension TokenRequest: Described { public static var notes: [String: Note] { ["lifetimeSeconds": .init(.integer(minimum: 60))] } }
+extension TokenReply: Described { public static var notes: [String: Note] { ["port": .init(.integer(minimum: 1))] } }
+extension CreateClusterRequest: Described {}
+extension PriorValidation: Described {}
+extension AddNodeRequest: Described {}
+extension ForceRequest: Described {}
+extension PauseNodeRequest: Described {}
+extension ResumeNodeRequest: Described {}
 extension BalanceMove: Described {}
-extension DestroyClusterRequest: Described {
-    public static var notes: [String: Note] {
-        [
-            "name": "Must match the cluster name. Optional with localOnly.",
-            "localOnly": "Only make this node a standalone node.",
-        ]
-    }
-}
-
+extension DestroyClusterRequest: Described {}
 extension NodeAddress: Described {}
-extension NodeAddresses: Described {
-    public static var notes: [String: Note] { ["rings": "One or two addresses on the cluster networks."] }
-}
-extension JoinPreparation: Described { public static var notes: [String: Note] { ["founder": "Node that sends the request."] } }
-extension JoinOffer: Described {
-    public static var notes: [String: Note] {
-        [
-            "session": "Authorizes the subsequent requests.",
-            "apiPort": .init(.integer(minimum: 1)),
-            "corosyncVersion": "Absent if Corosync is not installed.",
-            "now": "Current time on the node.",
-        ]
-    }
-}
+extension NodeAddresses: Described {}
+extension JoinPreparation: Described {}
+extension JoinOffer: Described { public static var notes: [String: Note] { ["apiPort": .init(.integer(minimum: 1))] } }
 extension JoinOrder: Described {}
 extension MembershipDelivery: Described {}
 extension MembershipBundle.CertificateFiles: Described { public static var schemaName: String? { "CertificateFiles" } }
-extension MembershipBundle: Described {
-    public static var notes: [String: Note] {
-        ["image": .init(.text(format: "byte"), "Initial copy of the cluster configuration, as JSON.")]
-    }
-}
+extension MembershipBundle: Described { public static var notes: [String: Note] { ["image": .init(.text(format: "byte"))] } }
 extension MemberOrder.Action: Described {}
-extension MemberOrder: Described {
-    public static var notes: [String: Note] {
-        [
-            "clusterID": "Must match the cluster that the node is a member of.",
-            "force": "Stop the VMs that are running on the node.",
-        ]
-    }
-}
-extension CorosyncFilesReply: Described { public static var notes: [String: Note] { ["configuration": "Contents of corosync.conf."] } }
+extension MemberOrder: Described {}
+extension CorosyncFilesReply: Described {}
 extension JoinState.Phase: Described { public static var schemaName: String? { "JoinPhase" } }
 extension JoinState: Described {}
 

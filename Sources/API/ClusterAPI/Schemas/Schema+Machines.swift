@@ -119,122 +119,28 @@ extension CDROMDrive: Described {
 }
 
 extension MACAddress: Described { public static var schema: Schema { .text(pattern: "^[0-9a-f][02468ace](:[0-9a-f]{2}){5}$") } }
-
-extension VirtualMachine: Described {
-    public static var notes: [String: Note] {
-        [
-            "extents": "First extent of each disk, by disk name. Most disks have only one extent.",
-            "moreExtents": "Additional extents of disks that have grown.",
-            "detached": "Detached disks, which keep their data.",
-            "isIncomplete": "True while the VM is being created or deleted. Otherwise absent.",
-            "reverting": "Snapshot that the disks are being reverted to.",
-            "partialSnapshot": "Snapshot that is being created or deleted and cannot be used.",
-            "hasJournal": "Whether the VM has a journal with recovery points of replication.",
-            "origin": "Backup that supplies the data that has not been restored to the disks yet.",
-            "moves": "Disks that are being moved to another volume, by disk name.",
-            "pendingRemovals": "Devices that the guest was asked to release. They stay in the definition until the guest releases them.",
-        ]
-    }
-}
-
-extension DiskMove: Described {
-    public static var notes: [String: Note] {
-        [
-            "extents": "Destination extents, or the source extents when the copy is complete.",
-            "isDone": "Whether all data is on the new volume.",
-        ]
-    }
-}
-
+extension VirtualMachine: Described {}
+extension DiskMove: Described {}
 extension VMDevice: Described {}
 extension VMDevice.Kind: Described { public static var schemaName: String? { "DeviceKind" } }
-
-extension GuestRequests: Described {
-    public static var notes: [String: Note] {
-        [
-            "shutdown": "Why the guest was asked to shut down. Absent if no such request is pending.",
-            "shutdownExpiresAt": "Time after which a shutdown of the guest no longer counts as the response to the request.",
-            "isThawPending": "True until the guest agent confirms that it has thawed the file systems.",
-        ]
-    }
-}
+extension GuestRequests: Described {}
 extension GuestRequests.ShutdownReason: Described { public static var schemaName: String? { "ShutdownReason" } }
-
 extension VMRunState: Described {}
-
-extension VMStatus: Described {
-    public static var notes: [String: Note] {
-        [
-            "owner": "Node that is allowed to run the VM.",
-            "epoch": "Counter of ownership changes.",
-            "processID": .init(.integer(minimum: 1)),
-            "guest": "What the running guest reports. The guest controls these values, so treat them as untrusted.",
-            "guestRequests": "Shutdown and thaw requests that the guest has not completed.",
-            "note": "Reason for the current state.",
-            "savedAt": "Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.",
-            "failoverSource": "Failed node from which the VM is failing over. Absent once the guest runs.",
-            "hasEnlargedQueues": "True if the running VM cannot migrate to QEMU 11.1 or later without a restart. Otherwise absent.",
-            "isPausedByUser": "True if a user has paused the VM. Otherwise absent.",
-            "policy": "High availability policy. Absent for the default policy.",
-            "planned": "Definition that takes effect at the next start.",
-            "backedUpAt": "Point in time of the newest backup that a backup plan created.",
-            "replication": "Role in replication. Absent if the VM has no counterpart at another site.",
-            "generationID": "VM generation ID. It changes when the VM is rolled back or copied. Absent if the guest has no such device.",
-        ]
-    }
-}
-
+extension VMStatus: Described { public static var notes: [String: Note] { ["processID": .init(.integer(minimum: 1))] } }
 extension MachinePolicy.Departure: Described { public static var schemaName: String? { "Departure" } }
 extension MachinePolicy.Priority: Described { public static var schemaName: String? { "Priority" } }
 extension MachinePolicy: Described {
     public static var notes: [String: Note] {
         [
-            "startsByItself": "Whether the VM restarts on another node when its node fails.",
-            "possibleOwners": "The only nodes that can run the VM. Empty for all nodes.",
-            "preferredOwners": "Preferred owner nodes, most preferred first.",
-            "apart": "Anti-affinity group: VMs with the same value run on different nodes.",
-            "together": "Affinity group: VMs with the same value run on the same node.",
-            "drainDowntimeMilliseconds": "The longest predicted downtime of a live migration in a drain. Absent for 5000.",
-            "savesOnDrain": "With the departure `stop`: the VM is saved instead of shut down.",
-            "startAfter": "VMs that must be ready before this VM starts automatically. Absent for none.",
-            "readiness": "Check that this VM must pass before its dependents start. Absent if it only has to run.",
-            "readinessTimeoutSeconds": "How long its dependents wait for this VM. Absent for 300.",
-            "isExcludedFromBalancing": "Whether balancing must not migrate the VM.",
-            "failureLimit": .init(
-                .object([.init("count", .integer(minimum: 1)), .init("hours", .integer(minimum: 1))]),
-                "After this many failovers within this many hours, the VM stays stopped until an administrator acts."),
-            "failback": .init(
-                .object([.init("from", .integer(minimum: 0)), .init("to", .integer(minimum: 0))]),
-                "Hours of the day during which the VM fails back to its preferred owner. Absent for no failback."),
-            "departure": "How the VM leaves a node that is drained. Absent for live migration.",
+            "failureLimit": .init(.object([.init("count", .integer(minimum: 1)), .init("hours", .integer(minimum: 1))])),
+            "failback": .init(.object([.init("from", .integer(minimum: 0)), .init("to", .integer(minimum: 0))])),
         ]
     }
 }
 
 extension OriginalDisk: Described {
-    public static var notes: [String: Note] {
-        [
-            "byteCount": "Expected disk size. A smaller image is rejected.",
-            "checksum": .init(.text(pattern: "^(sha1|sha256|sha384|sha512):[0-9a-f]+$"), "Checksum of the file that contains the image."),
-        ]
-    }
+    public static var notes: [String: Note] { ["checksum": .init(.text(pattern: "^(sha1|sha256|sha384|sha512):[0-9a-f]+$"))] }
 }
 
-extension CreateMachineRequest: Described {
-    public static var notes: [String: Note] {
-        [
-            "volume": "Volume label. Absent for the volume with the most free space.",
-            "image":
-                "Source image of the first disk: a path on the node that handles the request, or the name of an image in the library.",
-            "images": "Source image of any disk, by disk name. The values are the same as for image.",
-            "originals": "Expected size and checksum of the source images, by disk name. Images that do not match are rejected.",
-            "copyOf": "Stopped VM whose disks are cloned.",
-            "requiresUniqueIPAddresses": "Fail if another VM on the network was deployed with one of the static IP addresses.",
-            "startsOnBestNode": "Select the best node at the first start. By default, the VM starts on the node that created it.",
-        ]
-    }
-}
-
-extension StopMachineRequest: Described {
-    public static var notes: [String: Note] { ["force": "Power off the VM immediately instead of shutting down the guest."] }
-}
+extension CreateMachineRequest: Described {}
+extension StopMachineRequest: Described {}

@@ -47,11 +47,14 @@ public indirect enum Schema: Sendable {
     }
 }
 
-/// A type whose JSON form is described in `/openapi.json`: by what it reads, and by what its ``notes`` add.
+/// A type whose JSON form is described in `/openapi.json`.
+///
+/// Its decoder determines the fields, and the first paragraph of a property's doc comment is the description of the field.
+/// Run `make docs` after you change such a comment.
 public protocol Described: Codable, Sendable {
     /// Found by decoding it, unless it is no object.
     static var schema: Schema { get }
-    /// Units and meaning of members, where the name does not say it all.
+    /// Overrides by field name: a narrower schema, or a description that is computed.
     static var notes: [String: Note] { get }
     /// The name under `components/schemas`; nil for types that are described in place.
     static var schemaName: String? { get }
@@ -73,9 +76,11 @@ extension Described {
     public static var notes: [String: Note] { [:] }
     public static var schema: Schema { RecordedSchemas.schema(of: Self.self) }
     /// With the types that it is in, but without their module.
-    public static var schemaName: String? {
+    public static var schemaName: String? { qualifiedName.joined() }
+    /// The names of the enclosing types and of the type itself.
+    static var qualifiedName: ArraySlice<Substring> {
         // String(reflecting:) returns the same name, but first searches all protocol conformances of the program, for each new type.
-        _typeName(Self.self, qualified: true).split(separator: ".").dropFirst().joined()
+        _typeName(Self.self, qualified: true).split(separator: ".").dropFirst()
     }
 }
 extension Described where Self: CaseIterable & RawRepresentable, RawValue == String {

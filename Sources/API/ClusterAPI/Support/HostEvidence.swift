@@ -3,8 +3,9 @@ public import ClusterModel
 /// Logs and settings of a host, without secrets.
 public struct HostEvidence: Hashable, Sendable, Codable {
     public struct Part: Hashable, Sendable, Codable {
-        /// What it is called as a file, without an ending.
+        /// File name of this part.
         public var name: String
+        /// At most 128 KiB.
         public var text: String
         public init(name: String, text: String) {
             self.name = name
@@ -12,6 +13,7 @@ public struct HostEvidence: Hashable, Sendable, Codable {
         }
     }
     public var node: NodeName
+    /// Logs and settings, without secrets.
     public var parts: [Part]
     public init(node: NodeName, parts: [Part]) {
         self.node = node
@@ -40,6 +42,5 @@ public struct HostEvidence: Hashable, Sendable, Codable {
 
 extension HostEvidence.Part: Described {
     public static var schemaName: String? { "EvidencePart" }
-    public static var notes: [String: Note] { ["name": "File name of this part.", "text": "At most 128 KiB."] }
 }
-extension HostEvidence: Described { public static var notes: [String: Note] { ["parts": "Logs and settings, without secrets."] } }
+extension HostEvidence: Described {}

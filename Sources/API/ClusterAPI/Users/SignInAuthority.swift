@@ -74,10 +74,10 @@ public struct ConsoleDoor: Hashable, Sendable, Codable {
 
 /// What a browser sends to begin a session.
 public struct SignInRequest: Hashable, Sendable, Codable {
-    /// As it was typed: capitals mean the same.
+    /// User name. It is not case-sensitive.
     public var user: String
     public var password: Secret
-    /// Of the user's app, or a recovery word.
+    /// Code from the user's authenticator app, or a recovery code.
     public var code: String?
     public init(user: String, password: Secret, code: String? = nil) {
         self.code = code
@@ -88,8 +88,9 @@ public struct SignInRequest: Hashable, Sendable, Codable {
 
 /// With which a browser goes on at another node, once and within an hour, without a password.
 public struct SessionPass: Hashable, Sendable, Codable {
-    /// Where it is good.
+    /// Node that accepts the pass.
     public var node: NodeName
+    /// Valid once on that node, for one hour.
     public var pass: Secret
     public init(node: NodeName, pass: Secret) {
         self.node = node
@@ -105,8 +106,9 @@ public struct ContinueSessionRequest: Hashable, Sendable, Codable {
 
 /// Changes the password of whoever has signed in.
 public struct ChangePasswordRequest: Hashable, Sendable, Codable {
-    /// The present one.
+    /// Current password.
     public var password: Secret
+    /// New password, 8 to 256 characters.
     public var new: Secret
     public init(password: Secret, new: Secret) {
         self.password = password
@@ -116,12 +118,13 @@ public struct ChangePasswordRequest: Hashable, Sendable, Codable {
 
 /// Gives whoever has signed in a second factor, or another one.
 public struct OwnSecondFactorRequest: Hashable, Sendable, Codable {
-    /// The present one.
+    /// Current password.
     public var password: Secret
-    /// A code of the present factor, or a recovery word; absent while there is none.
+    /// A code for the current TOTP key, or a recovery code. Absent if two-factor authentication is not set up yet.
     public var present: String?
-    /// ``SecondFactorRequest``
+    /// TOTP key (RFC 6238), in Base32.
     public var key: Secret
+    /// Current TOTP code for the key.
     public var code: String
     public init(password: Secret, present: String?, key: Secret, code: String) {
         self.password = password
@@ -135,17 +138,17 @@ public struct OwnSecondFactorRequest: Hashable, Sendable, Codable {
 public struct ConsoleSession: Hashable, Sendable, Codable {
     public var user: UserName
     public var role: UserRole
-    /// Absent while the node belongs to none.
+    /// Absent on a standalone node.
     public var cluster: ClusterName?
     public var node: NodeName
-    /// Goes in the header `Apus-Session` with every call that changes something: other pages cannot know it.
+    /// Value for the Apus-Session header, which every request that makes a change must include.
     public var token: String
     public var expires: Date
-    /// Whether the role holds for some machines only; nil for not.
+    /// Whether the role is limited to VMs with specific tags.
     public var seesSomeMachines: Bool?
-    /// nil for not.
+    /// Whether the user has set up two-factor authentication. Absent means false.
     public var hasSecondFactor: Bool?
-    /// Whether one has to be set up before anything else; nil for not.
+    /// Whether the user must set up two-factor authentication before doing anything else.
     public var lacksSecondFactor: Bool?
     public init(
         user: UserName, role: UserRole, cluster: ClusterName?, node: NodeName, token: String, expires: Date, seesSomeMachines: Bool? = nil,

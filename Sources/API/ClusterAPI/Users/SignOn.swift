@@ -2,7 +2,7 @@ import ClusterModel
 
 /// Whose people sign in at the console, as administrators see it.
 public struct SignOnReport: Hashable, Sendable, Codable {
-    /// Without its secret; nil while there is none.
+    /// The provider, without its secret. Absent if single sign-on is disabled.
     public var provider: SignOnProvider?
     public init(provider: SignOnProvider?) {
         self.provider = provider
@@ -11,7 +11,7 @@ public struct SignOnReport: Hashable, Sendable, Codable {
 }
 
 public struct SignOnRequest: Hashable, Sendable, Codable {
-    /// nil: nobody signs in by a provider any more.
+    /// Absent to disable single sign-on.
     public var provider: SignOnProvider?
     public init(provider: SignOnProvider?) { self.provider = provider }
 }
@@ -33,25 +33,15 @@ public struct SignOnBeginning: Hashable, Sendable {
 
 /// How one can sign in besides a password.
 public struct SignInWays: Hashable, Sendable, Codable {
-    /// The provider whose people may; `/v1/session/provider` leads there.
+    /// GET /v1/session/provider redirects to this provider.
     public var provider: String?
     public init(provider: String?) { self.provider = provider }
 }
 
 extension SignOnProvider.Group: Described {
     public static var schemaName: String? { "SignOnGroup" }
-    public static var notes: [String: Note] { ["tags": "Limits the role to VMs with one of these tags. Absent for no limit."] }
 }
-extension SignOnProvider: Described {
-    public static var notes: [String: Note] {
-        [
-            "issuer": "Issuer URL, as it appears in the provider's tokens.", "client": "Client ID of this cluster at the provider.",
-            "secret": "Client secret. It is never returned.", "groupsClaim": "Token claim that contains the groups.",
-        ]
-    }
-}
+extension SignOnProvider: Described {}
 extension SignOnReport: Described {}
-extension SignOnRequest: Described { public static var notes: [String: Note] { ["provider": "Absent to disable single sign-on."] } }
-extension SignInWays: Described {
-    public static var notes: [String: Note] { ["provider": "GET /v1/session/provider redirects to this provider."] }
-}
+extension SignOnRequest: Described {}
+extension SignInWays: Described {}

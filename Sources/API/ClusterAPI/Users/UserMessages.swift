@@ -5,22 +5,23 @@ public import Foundation
 public struct UserStatus: Hashable, Sendable, Codable {
     public var name: UserName
     public var role: UserRole
-    /// Whether the node's PAM decides about the password.
+    /// Whether PAM on the node that handles the sign-in checks the password.
     public var signsInWithHost: Bool
     public var tokens: [Token]
-    /// The role holds for machines with one of these alone; nil for everything.
+    /// Limits the role to VMs with one of these tags. Absent for no limit.
     public var tags: [MachineTag]?
-    /// Whether a provider of OpenID Connect lets the user in; nil for not.
+    /// Whether the user signs in through an OpenID Connect provider. Absent means false.
     public var signsInWithProvider: Bool?
-    /// nil for not.
+    /// Whether the user has set up two-factor authentication. Absent means false.
     public var hasSecondFactor: Bool?
-    /// nil for not.
+    /// Whether two-factor authentication is required for the user. Absent means false.
     public var needsSecondFactor: Bool?
     /// Send it with a change, to protect against concurrent changes.
     public var revision: Revision?
 
     public struct Token: Hashable, Sendable, Codable {
         public var label: TokenLabel
+        /// Highest role that the token grants.
         public var role: UserRole
         public var expires: Date?
         public init(label: TokenLabel, role: UserRole, expires: Date?) {
@@ -49,13 +50,15 @@ public struct UserRequest: Hashable, Sendable, Codable {
     /// In characters. Longer ones are no safer, and cost every sign-in.
     public static let passwordLengths = 8...256
 
+    /// Required for a new user.
     public var role: UserRole?
+    /// 8 to 256 characters. A new user requires a password or signsInWithHost.
     public var password: Secret?
-    /// The node that is asked at each sign-in has its PAM decide, instead of a password of the cluster's.
+    /// Whether PAM on the node that handles the sign-in checks the password.
     public var signsInWithHost: Bool?
-    /// The role is to hold for machines with one of these alone; none of them for everything.
+    /// Limits the role to VMs with one of these tags. An empty list removes the limit.
     public var tags: [MachineTag]?
-    /// The user can do nothing without a second factor but set one up.
+    /// If true, the user must set up two-factor authentication before doing anything else.
     public var needsSecondFactor: Bool?
     public init(
         role: UserRole? = nil, password: Secret? = nil, signsInWithHost: Bool? = nil, tags: [MachineTag]? = nil,
@@ -71,7 +74,9 @@ public struct UserRequest: Hashable, Sendable, Codable {
 
 /// What an app and the cluster are to share, and a code that proves that the app has it.
 public struct SecondFactorRequest: Hashable, Sendable, Codable {
+    /// TOTP key (RFC 6238), in Base32.
     public var key: Secret
+    /// Current TOTP code for the key.
     public var code: String
     public init(key: Secret, code: String) {
         self.key = key
@@ -87,15 +92,17 @@ public struct SecondFactorRequest: Hashable, Sendable, Codable {
 
 /// Told this once: each replaces a code, once.
 public struct RecoveryWords: Hashable, Sendable, Codable {
+    /// One-time recovery codes. Each replaces a TOTP code once. They are returned only in this response.
     public var words: [String]
     public init(words: [String]) { self.words = words }
 }
 
 public struct AccessTokenRequest: Hashable, Sendable, Codable {
+    /// Label that describes the purpose of the token.
     public var label: TokenLabel
-    /// The most that may be done with it; nil for what the user may.
+    /// Highest role that the token grants. Absent for the role of the user.
     public var role: UserRole?
-    /// nil: until it is removed.
+    /// If absent, the token is valid until you revoke it.
     public var lifetimeDays: Int?
     public init(label: TokenLabel, role: UserRole? = nil, lifetimeDays: Int? = nil) {
         self.label = label
@@ -105,9 +112,9 @@ public struct AccessTokenRequest: Hashable, Sendable, Codable {
 }
 
 public struct AccessTokenReply: Hashable, Sendable, Codable {
-    /// Told this once. It goes into the header `Authorization: Bearer`, at the port of a node's console.
+    /// API token for the Authorization: Bearer header on the web console port. It is returned only in this response.
     public var token: Secret
-    /// With which nodes prove who they are, PEM.
+    /// CA certificate for verifying the nodes, in PEM format.
     public var authority: String
     public var expires: Date?
     public init(token: Secret, authority: String, expires: Date?) {

@@ -5,14 +5,15 @@ import Validation
 /// The report of a validation as a node tells of it, to operators and to the other members, which fetch those that they lack.
 public struct KeptReport: Hashable, Sendable, Codable, Identifiable {
     public var id: UUID
+    /// Milliseconds since 1970.
     public var began: WallTime
     public var nodes: [NodeName]
-    /// nil when the nodes belonged to no cluster yet.
+    /// Absent if the nodes were not in a cluster yet.
     public var cluster: ClusterName?
     public var verdict: Verdict
-    /// The verdict in one line.
+    /// One-line summary of the result.
     public var sentence: String
-    /// Of its JSON on the node that tells.
+    /// Size of the JSON report.
     public var byteCount: Int
     public init(_ run: ValidationRun, byteCount: Int) {
         let line = RunVerdict(run)
@@ -28,6 +29,7 @@ public struct KeptReport: Hashable, Sendable, Codable, Identifiable {
 
 /// A member says that it keeps a report that others may lack.
 public struct ReportNotice: Hashable, Sendable, Codable {
+    /// Node that stores a report that other nodes might not have.
     public var node: NodeName
     public init(node: NodeName) { self.node = node }
 }

@@ -4,16 +4,16 @@ import Validation
 
 /// What the wizard must know before it asks.
 public struct ValidationOffer: Hashable, Sendable, Codable {
-    /// The node that was asked. It carries the validation out.
+    /// Node that runs the validation.
     public var node: NodeName
-    /// Members of the cluster, or this node alone.
+    /// Members of the cluster, or only this node.
     public var nodes: [NodeName]
     public var cluster: ClusterName?
-    /// Tests that this version of the node service can carry out.
+    /// All available tests.
     public var tests: [ValidationTestID]
-    /// Disks that this node sees, to be named for tests that write.
+    /// Disks that the node sees. You can select them for the tests that write.
     public var disks: [SharedDiskStatus]
-    /// Why it sees no disks, if asking for them failed.
+    /// Why the node could not list its disks.
     public var diskProblem: String?
     public init(
         node: NodeName, nodes: [NodeName], cluster: ClusterName?, tests: [ValidationTestID], disks: [SharedDiskStatus], diskProblem: String?
@@ -28,23 +28,24 @@ public struct ValidationOffer: Hashable, Sendable, Codable {
 }
 
 public struct StartValidationRequest: Hashable, Sendable, Codable {
-    /// In a cluster: some of its members. Empty: all of them. Without a cluster: the asked node and those of the tokens.
+    /// Nodes to validate. Empty for all members or, without a cluster, for this node and the nodes of the tokens.
     public var nodes: [NodeName]
-    /// One of each node that belongs to no cluster, but the one that is asked. Asked at a member, they are tested together with the members.
+    /// One join token for each standalone node, except the node that handles the request. On a member, these nodes are tested together with
+    /// the members.
     public var tokens: [String]
-    /// `all`, categories, tests; empty means all.
+    /// Test IDs, categories, or all. Empty for all tests.
     public var tests: [String]
     public var skip: [String]
-    /// Disks that tests may write to, in a scratch area that is put back at the end. Those that are in use or carry something of others
-    /// are left alone all the same.
+    /// Disks whose scratch areas the tests can write to. The previous contents are restored afterward. Disks that are in use or contain
+    /// foreign data are skipped.
     public var disks: [DiskID]
-    /// Every shared disk that carries nothing may be written to, besides those in ``disks``. Absent: no.
+    /// Also allow the tests to write to every empty shared disk.
     public var allEmptyDisks: Bool?
-    /// Whether tests between two nodes cover every pair. Absent: each node and its two neighbors in a ring.
+    /// Test every pair of nodes. By default, each node is tested with its two neighbors in a ring.
     public var allPairs: Bool?
     /// Mount points of file shares, the same on all nodes.
     public var shares: [String]
-    /// Only unless a report of all tests for exactly these nodes is younger than so many seconds; then the answer is its end.
+    /// Reuse a report of all tests for these nodes if it is not older than this.
     public var unlessWithinSeconds: Int?
     public init(
         nodes: [NodeName] = [], tokens: [String] = [], tests: [String] = [], skip: [String] = [], disks: [DiskID] = [],
@@ -64,9 +65,10 @@ public struct StartValidationRequest: Hashable, Sendable, Codable {
 
 /// A question to one node. See ``ProbeQuestion``.
 public struct ProbeRequest: Hashable, Sendable, Codable {
-    /// What is held open for a run is given back when the run finishes.
+    /// ID of the validation run. The resources of a run are released when it finishes.
     public var run: UUID
     public var probe: String
+    /// Input, in the format that the probe defines.
     public var question: JSONValue
     public init(run: UUID, probe: String, question: JSONValue) {
         self.run = run
@@ -76,12 +78,13 @@ public struct ProbeRequest: Hashable, Sendable, Codable {
 }
 
 public struct ProbeReply: Hashable, Sendable, Codable {
+    /// Result, in the format that the probe defines.
     public var evidence: JSONValue
     public init(evidence: JSONValue) { self.evidence = evidence }
 }
 
 public struct FreeProbeRequest: Hashable, Sendable, Codable {
-    /// The 16 bytes that only the token tells.
+    /// The 16-byte secret from the node's join token.
     public var secret: Data
     public var request: ProbeRequest
     public init(secret: Data, request: ProbeRequest) {

@@ -16,25 +16,28 @@ public struct BackupPlan: Hashable, Sendable, Codable {
     public static let shortestIntervalMinutes = 15
 
     public var name: BackupPlanName
-    /// The location of the repository; see ``RepositoryLocation``.
+    /// An absolute path that is the same on every node, or an address that starts with rest:, s3: or sftp:.
+    ///
+    /// ``RepositoryLocation`` parses it.
     public var repository: String
-    /// nil for all that ``tag`` leaves.
+    /// VMs to back up. Absent for all VMs.
     public var machines: [VMName]?
-    /// Only machines that have it; nil for all.
+    /// Back up only the VMs with this tag.
     public var tag: MachineTag?
-    /// When it begins every day, in minutes after midnight by the clocks of ``timeZone``.
+    /// Daily start time, in minutes after midnight.
     public var minute: Int
-    /// By its name in the IANA's database: `Europe/Berlin`.
+    /// Time zone of the schedule, for example Europe/Berlin. In a request, an empty value selects the node's time zone.
     public var timeZone: String
     public var keep: BackupRetention
-    /// True where the server lets nodes delete nothing: then ``keep`` is its affair. nil for false.
+    /// True if the server does not allow nodes to delete data. The nodes then do not prune old backups.
     public var isAppendOnly: Bool?
-    /// False when its backups are not started every week to see that they work. nil for true.
+    /// If false, the backups are not verified by a weekly test boot.
     public var isVerified: Bool?
-    /// The time between runs in minutes, counted from ``minute``. It divides a day. nil for one run a day.
+    /// Minutes between runs, counted from ``minute``: at least 15, and a divisor of a day. Absent for one run a day.
     public var intervalMinutes: Int?
-    /// The settings of the repository, in the API and in files. In a request, nil keeps them.
-    /// Always nil in the log, which stores them once for all plans in ``BackupRepository/s3``.
+    /// Settings of an S3 repository, shared by all its plans. In a request, omit it to keep them, or send {} to reset them.
+    ///
+    /// Always nil in the log, which stores the settings once for all plans in ``BackupRepository/s3``.
     public var s3: S3Settings?
 
     public init(
@@ -102,9 +105,9 @@ public struct BackupLogin: Hashable, Sendable, Codable {
 
 /// The backup that has what the thin disks of a machine do not have yet.
 public struct BackupOrigin: Hashable, Sendable, Codable {
-    /// As of ``BackupPlan/repository``.
+    /// Location of the repository.
     public var repository: String
-    /// restic's.
+    /// ID of the restic snapshot.
     public var id: String
     public init(repository: String, id: String) {
         self.repository = repository
@@ -116,8 +119,9 @@ public struct BackupOrigin: Hashable, Sendable, Codable {
 ///
 /// They are counted, not dated: a machine that is backed up no more keeps its last ones.
 public struct BackupRetention: Hashable, Sendable, Codable, CustomStringConvertible {
-    /// nil for none.
+    /// Number of hourly backups to keep. Absent for none.
     public var hours: Int?
+    /// Keep the newest backup of each of the last N days that have a backup. The other fields work the same way.
     public var days: Int
     public var weeks: Int
     public var months: Int

@@ -10,11 +10,11 @@ public struct S3Settings: Hashable, Sendable, Codable {
         case path
     }
 
-    /// The region that requests are signed for; nil to query the server.
+    /// Region of the bucket. Absent to query the server.
     public var region: String?
-    /// nil for ``BucketLookup/auto``.
+    /// dns for virtual-hosted-style requests, or path for path-style requests. Absent for auto.
     public var bucketLookup: BucketLookup?
-    /// The URL of an HTTP proxy, without credentials; nil for a direct connection.
+    /// URL of an HTTP proxy, without credentials. Absent for a direct connection.
     public var proxy: String?
 
     /// Creates settings. Omitted values select the defaults.

@@ -2,11 +2,11 @@
 public struct BalancingSettings: Hashable, Sendable, Codable {
     /// Whether the leader migrates VMs off overloaded nodes.
     public var isEnabled = false
-    /// The CPU use at which a node is overloaded. 100 ignores CPU use.
+    /// CPU use at which a node is overloaded, from 20 to 100. 100 ignores CPU use.
     public var cpuPercent = 80
-    /// The committed memory at which a node is overloaded. 100 ignores memory.
+    /// Committed memory at which a node is overloaded, from 20 to 100. 100 ignores memory.
     public var memoryPercent = 80
-    /// How long a node must be overloaded before a VM is migrated.
+    /// How long a node must be overloaded before a VM is migrated, from 30 to 3600.
     public var sustainedSeconds = 300
 
     /// Creates the default settings.
@@ -15,13 +15,13 @@ public struct BalancingSettings: Hashable, Sendable, Codable {
 
 /// A change of ``BalancingSettings``. Settings that are nil keep their value.
 public struct BalancingChange: Hashable, Sendable, Codable {
-    /// See ``BalancingSettings/isEnabled``.
+    /// Whether the leader migrates VMs off overloaded nodes.
     public var isEnabled: Bool?
-    /// See ``BalancingSettings/cpuPercent``.
+    /// CPU use at which a node is overloaded, from 20 to 100. 100 ignores CPU use.
     public var cpuPercent: Int?
-    /// See ``BalancingSettings/memoryPercent``.
+    /// Committed memory at which a node is overloaded, from 20 to 100. 100 ignores memory.
     public var memoryPercent: Int?
-    /// See ``BalancingSettings/sustainedSeconds``.
+    /// How long a node must be overloaded before a VM is migrated, from 30 to 3600.
     public var sustainedSeconds: Int?
 
     /// Changes the given settings.

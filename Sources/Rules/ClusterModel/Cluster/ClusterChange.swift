@@ -34,12 +34,12 @@ public struct ClusterChange: Hashable, Sendable, Codable {
     }
     public var id: UUID
     public var kind: Kind
-    /// The name of the cluster or node it is about; of a witness, what was asked for.
+    /// Name of the affected cluster or node. For a witness change, the requested witness.
     public var subject: String
     public var steps: [Step]
-    /// nil while it goes on.
+    /// Absent while the operation is in progress.
     public var outcome: Outcome?
-    /// How it ended, in sentences: what was done, or why not and what to do.
+    /// The result, or why the operation failed and what to do.
     public var message: String?
 
     public init(id: UUID, kind: Kind, subject: String, steps: [Step] = [], outcome: Outcome? = nil, message: String? = nil) {
@@ -68,7 +68,7 @@ public struct Membership: Hashable, Sendable, Codable {
     public var state: State
     public var cluster: String?
     public var clusterID: UUID?
-    /// A sentence about what this means or what to do.
+    /// Explanation of the state, or what to do.
     public var note: String
 
     public init(node: NodeName, state: State, cluster: String?, clusterID: UUID?, note: String) {

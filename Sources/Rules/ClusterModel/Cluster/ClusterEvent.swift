@@ -53,29 +53,33 @@ public struct ClusterEvent: Hashable, Sendable, Codable {
         /// Told by a node; nothing in the configuration changed.
         case noted
     }
-    /// The first is 1; each one higher than the one before.
+    /// Sequence number, starting at 1.
     public var id: UInt64
-    /// As stated by the node that proposed the change: a help to people, not an order.
+    /// Milliseconds since 1970, by the clock of the node that reported the event. It does not determine the order of events.
     public var time: WallTime
-    /// The node it is about, or that tells it.
+    /// Node that the event is about, or that reported it.
     public var node: NodeID?
-    /// The machine it is about. Only events from level 3 on have it, and ``user``.
+    /// VM that the event is about. This field and ``user`` require configuration level 3.
     public var machine: VMName?
-    /// Who asked for it; nil when the cluster itself did.
+    /// User who requested the operation. Absent if the cluster started it.
     public var user: String?
     public var kind: Kind
     public var severity: Severity
-    /// Why, as far as it is known: a reason given by an operator, an error.
+    /// Reason for the event, such as an error or the reason that an administrator gave.
     ///
     /// Replacing it removes ``fields``, so that a cause that is withheld from a user is not disclosed there.
     public var cause: String? {
         didSet { if cause != oldValue { fields = nil } }
     }
-    /// The message for people. For an event with a ``code``, it and ``cause`` are formatted locally and are not replicated.
+    /// The message.
+    ///
+    /// For an event with a ``code``, the message and ``cause`` are formatted locally and are not replicated.
     public var sentence: String
-    /// The raw value of an ``EventCode``, possibly of a newer version; nil for events from before ``ClusterState/eventCodeLevel``.
+    /// Stable identifier of the message, such as node-fenced. Absent in events from before configuration level 13.
+    ///
+    /// The raw value of an ``EventCode``, possibly of a newer version. See ``ClusterState/eventCodeLevel``.
     public private(set) var code: String?
-    /// The values that the message refers to, by name.
+    /// Values that the message refers to, such as node, vm and reason.
     public private(set) var fields: [String: String]?
 
     private enum CodingKeys: String, CodingKey { case id, time, node, machine, user, kind, severity, cause, sentence, code, fields }

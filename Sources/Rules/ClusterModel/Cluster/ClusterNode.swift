@@ -95,7 +95,7 @@ public enum NodeState: String, Hashable, Sendable, Codable, CaseIterable {
 
 /// Where a node is reached.
 public struct NodeAddresses: Hashable, Sendable, Codable {
-    /// IP addresses on the cluster networks, one for each of Corosync's rings: one or two.
+    /// One or two IP addresses on the cluster networks, one for each Corosync ring.
     public var rings: [String]
     /// IP address on the migration network.
     public var migration: String

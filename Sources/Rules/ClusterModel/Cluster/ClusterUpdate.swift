@@ -51,20 +51,20 @@ public struct HostUpdate: Hashable, Sendable, Codable {
         case restarting
         case failed
     }
-    /// nil: of none yet.
+    /// ID of the update. Absent before the first update.
     public var update: UUID?
     public var phase: Phase
-    /// What went wrong.
+    /// Why the update failed.
     public var problem: String?
-    /// What was installed takes effect only after a restart of the host.
+    /// Whether the installed packages take effect only after a restart of the host.
     public var needsRestart: Bool
-    /// What is known of its way to another release, while that is due.
+    /// Result of the pre-check for the upgrade to the next Debian release, while the upgrade is pending.
     public var outlook: UpgradeOutlook?
-    /// Services that have failed since the packages came, by the names of their units; nil for none.
+    /// Names of the service units that have failed since the packages were installed.
     public var failedServices: [String]?
     /// The worldwide name of a shared disk that has fewer working paths than before the update; nil for none.
     public var missingPath: String?
-    /// The version of QEMU that is due, such as `11.1.4`; nil if the update does not change QEMU, and from an older version.
+    /// Version of QEMU that the pending update installs. Absent if QEMU does not change, and from older versions.
     public var dueQEMUVersion: String?
     public init(
         update: UUID?, phase: Phase, problem: String? = nil, needsRestart: Bool = false, outlook: UpgradeOutlook? = nil,
@@ -84,9 +84,9 @@ public struct HostWork: Hashable, Sendable, Codable {
     public enum Action: String, Hashable, Sendable, Codable, CaseIterable { case look, install, restart }
     public var update: UUID
     public var action: Action
-    /// As of ``ClusterUpdate/packages``.
+    /// Directory on the host that contains the packages.
     public var packages: String?
-    /// As of ``ClusterUpdate/release``.
+    /// Codename of the next Debian release. Absent to stay on the current release.
     public var release: String?
     public init(update: UUID, action: Action, packages: String?, release: String? = nil) {
         self.update = update

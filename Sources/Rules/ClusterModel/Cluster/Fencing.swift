@@ -15,9 +15,9 @@ public enum FencingLevel: String, Hashable, Sendable, Codable, CaseIterable {
 
 /// What switches a node off: its management board, a power switch, a hypervisor. A fence agent, one of the programs `fence_*`, speaks to it.
 public struct FenceDevice: Hashable, Sendable, Codable {
-    /// For instance `fence_ipmilan`.
+    /// Name of the fence agent, for example `fence_ipmilan`.
     public var agent: String
-    /// By the names that the agent's metadata has.
+    /// Options, with the names from the fence agent's metadata.
     public var options: [String: String]
     public var password: Secret?
     public init(agent: String, options: [String: String], password: Secret? = nil) {

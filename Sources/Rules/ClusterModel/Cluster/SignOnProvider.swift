@@ -4,7 +4,7 @@ public struct SignOnProvider: Hashable, Sendable, Codable {
     public struct Group: Hashable, Sendable, Codable {
         public var name: String
         public var role: UserRole
-        /// ``ClusterUser/tags``
+        /// Limits the role to VMs with one of these tags. Absent for no limit.
         public var tags: [MachineTag]?
         public init(name: String, role: UserRole, tags: [MachineTag]? = nil) {
             self.name = name
@@ -13,16 +13,17 @@ public struct SignOnProvider: Hashable, Sendable, Codable {
         }
     }
 
-    /// Its address; the same text stands in its tokens as `iss`.
+    /// Issuer URL, as it appears in the provider's tokens.
     public var issuer: String
-    /// What the provider calls this cluster.
+    /// Client ID of this cluster at the provider.
     public var client: String
-    /// nil for providers that ask for none.
+    /// Client secret. It is never returned. Absent if the provider requires none.
     public var secret: Secret?
-    /// The member of its tokens that has the groups.
+    /// Token claim that contains the groups.
     public var groupsClaim: String
     public var groups: [Group]
-    /// The scopes to request besides `openid profile email`; nil requests `groups` if the provider offers it. From level 12 on.
+    /// Scopes to request besides `openid profile email`. If absent, `groups` is requested if the provider offers it. Requires configuration
+    /// level 12.
     public var scopes: [String]?
     public init(issuer: String, client: String, secret: Secret?, groupsClaim: String = "groups", groups: [Group]) {
         self.issuer = issuer

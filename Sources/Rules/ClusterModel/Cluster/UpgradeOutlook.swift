@@ -1,14 +1,14 @@
 /// What a host found out about its way to the next release of Debian, before anything of it was changed.
 public struct UpgradeOutlook: Hashable, Sendable, Codable {
-    /// The numbers of the releases, as 12 and 13. They are the same where an upgrade was broken off late.
+    /// Number of the current Debian release, such as 12. It equals ``to`` if an upgrade was interrupted at a late stage.
     public var from: Int
     public var to: Int
     public var rooms: [UpgradeRoom]
-    /// Packages that would be removed although somebody has installed them, or Apus needs them.
+    /// Packages that the upgrade would remove although they were installed manually or Apus needs them.
     public var lost: [String]
-    /// Packages that are not Debian's, and stay as they are.
+    /// Packages that do not come from Debian.
     public var foreign: [String]
-    /// Configuration files that were changed, and stay as they are.
+    /// Modified configuration files that are kept.
     public var changed: [String]
     public init(from: Int, to: Int, rooms: [UpgradeRoom] = [], lost: [String] = [], foreign: [String] = [], changed: [String] = []) {
         self.from = from

@@ -3,7 +3,7 @@ public struct BalanceMove: Hashable, Sendable, Codable {
     public var machine: VMName
     public var from: NodeName
     public var to: NodeName
-    /// A sentence.
+    /// Why the VM is migrated.
     public var reason: String
     public init(machine: VMName, from: NodeName, to: NodeName, reason: String) {
         self.machine = machine

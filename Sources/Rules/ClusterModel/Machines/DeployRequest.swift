@@ -3,35 +3,35 @@ public struct DeployRequest: Hashable, Sendable, Codable {
     /// The maximum number of VMs in one request.
     public static let maximumVMs = 500
 
-    /// The VMs, in the order of their creation.
+    /// 1 to 500 VMs, in the order of their creation. If a creation fails or is canceled, the VMs before it remain.
     public var vms: [DeployedVM]
-    /// The account for the SSH keys and the password.
+    /// Account for the SSH keys and the password. Absent settings come from the template.
     public var user: String?
-    /// The password of the account, in crypt(5) format.
+    /// Password hash in crypt(5) format.
     public var passwordHash: String?
-    /// Public keys for all VMs, in addition to those of the template.
+    /// Public SSH keys for all VMs, in addition to those of the template.
     public var sshKeys: [String]?
-    /// Replaces the template's user data.
+    /// Replaces the user data of the template.
     public var userData: String?
-    /// The default gateways of the VMs with static addresses, at most one for each IP version.
+    /// Default gateways for static addresses, at most one for each IP version.
     public var gateways: [IPNetwork]?
     /// The DNS servers.
     public var nameservers: [IPNetwork]?
     /// The DNS search domains.
     public var searchDomains: [String]?
-    /// The ``VMInterface/link`` of the first adapter.
+    /// Connection of the first adapter: a bridge, or network:NAME.
     public var network: String?
     /// The memory of each VM.
     public var memoryMiB: Int?
     /// The vCPUs of each VM.
     public var vcpus: Int?
-    /// The size of the first disk.
+    /// Size of the first disk. It cannot be smaller than in the template.
     public var diskByteCount: UInt64?
-    /// Replaces the template's tags.
+    /// Replaces the tags of the template.
     public var tags: [MachineTag]?
-    /// The label of the volume; nil for the one with the most free space.
+    /// Volume label. Absent for the volume with the most free space.
     public var volume: String?
-    /// Whether to start each VM after its creation.
+    /// Start each VM after its creation.
     public var start: Bool?
 
     /// Creates a request that overrides no settings.
@@ -40,11 +40,11 @@ public struct DeployRequest: Hashable, Sendable, Codable {
 
 /// The individual settings of one VM in a ``DeployRequest``.
 public struct DeployedVM: Hashable, Sendable, Codable {
-    /// The name of the VM, which is also its host name.
+    /// VM name and host name.
     public var name: VMName
-    /// The static addresses of the first adapter, with their prefix lengths; nil for DHCP.
+    /// Static addresses of the first adapter, such as 192.0.2.11/24. Absent for DHCP.
     public var addresses: [IPNetwork]?
-    /// Additional public keys for this VM.
+    /// Additional public SSH keys for this VM.
     public var sshKeys: [String]?
 
     /// Describes a VM.

@@ -4,9 +4,9 @@ import Foundation
 ///
 /// The guest controls every value except the two dates. The node limits their size and removes control characters, but they can be false.
 public struct GuestInfo: Hashable, Sendable, Codable {
-    /// When the VM was last started or reset. A migration does not change it. nil if unknown.
+    /// When the VM was last started or reset. A migration does not change it. Absent if unknown.
     public var startedAt: Date?
-    /// When the guest agent last responded; nil without an agent.
+    /// When the guest agent last responded. Absent without an agent.
     public var reportedAt: Date?
     /// The guest's own host name.
     public var hostName: String?
@@ -14,13 +14,13 @@ public struct GuestInfo: Hashable, Sendable, Codable {
     public var operatingSystem: String?
     /// The kernel release, or the build number of Windows.
     public var kernel: String?
-    /// The interfaces that have an address, with the VM's adapters first.
+    /// Interfaces that have an IP address, with the network adapters of the VM first.
     public var interfaces: [GuestInterface] = []
     /// The mounted local file systems.
     public var fileSystems: [GuestFileSystem] = []
-    /// nil without a balloon driver.
+    /// Absent if the guest has no balloon driver.
     public var memory: GuestMemoryUsage?
-    /// The hot-added resources that the guest ignores; nil if none are known.
+    /// Hot-added vCPUs and memory that the guest ignores. Absent if none are known.
     public var unusedResources: UnusedResources?
 
     /// Creates the information of a guest that has reported nothing yet.
@@ -36,9 +36,9 @@ public struct GuestInfo: Hashable, Sendable, Codable {
 public struct GuestInterface: Hashable, Sendable, Codable {
     /// The guest's name for the interface.
     public var name: String
-    /// nil if the interface has no Ethernet address.
+    /// Absent if the interface has no Ethernet address.
     public var mac: MACAddress?
-    /// IPv4 before IPv6, without loopback, link-local and multicast addresses.
+    /// Addresses such as 192.0.2.7/24, IPv4 first. Loopback, link-local and multicast addresses are omitted.
     public var addresses: [IPNetwork]
 
     /// Creates an interface from values that are already sanitized.
@@ -64,7 +64,7 @@ public struct GuestFileSystem: Hashable, Sendable, Codable {
 
 /// The memory usage inside a guest.
 public struct GuestMemoryUsage: Hashable, Sendable, Codable {
-    /// Memory that is not available to new programs. Caches that the guest can drop do not count.
+    /// Memory in use, without caches that the guest can drop.
     public var usedBytes: UInt64
     /// Memory that the guest's kernel manages, which is slightly less than the VM has.
     public var totalBytes: UInt64

@@ -8,11 +8,11 @@ public struct GuestRequests: Hashable, Sendable, Codable {
     /// How long a shutdown of the guest counts as the response to a request. The guest may be installing updates.
     public static let shutdownPeriod: TimeInterval = 30 * 60
 
-    /// nil unless a shutdown request is pending.
+    /// Why the guest was asked to shut down. Absent if no such request is pending.
     public private(set) var shutdown: ShutdownReason?
-    /// When the shutdown request expires.
+    /// Time after which a shutdown of the guest no longer counts as the response to the request.
     public private(set) var shutdownExpiresAt: Date?
-    /// True until the guest agent confirms that it has thawed the file systems; otherwise nil.
+    /// True until the guest agent confirms that it has thawed the file systems.
     public var isThawPending: Bool?
 
     /// Creates a value without requests.

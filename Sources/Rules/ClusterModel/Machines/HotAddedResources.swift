@@ -7,9 +7,9 @@ public struct HotAddedResources: Hashable, Sendable, Codable {
 
     /// The number of added vCPUs. They have the highest indexes.
     public var vcpus: Int
-    /// The size of the memory module (DIMM) in each slot.
+    /// Size of each memory module.
     public var modulesMiB: [Int]
-    /// The memory that the guest reported before the first module; nil if it reported none.
+    /// Memory that the guest reported before the first module.
     public var guestBaselineMiB: Int?
 
     /// Describes additions.

@@ -12,11 +12,11 @@ public enum ImportOutcome: String, Hashable, Sendable, Codable, CaseIterable {
 
 /// One entry of an import preview.
 public struct ImportFinding: Hashable, Sendable, Codable {
-    /// What happens to the settings.
+    /// What happens to the settings. Ignored settings have no effect on the guest.
     public var outcome: ImportOutcome
     /// The consequence and the remedy. It can abbreviate long lists of settings.
     public var message: String
-    /// The complete keys in the source. A key includes all keys below it.
+    /// Keys in the source. A key includes all keys below it.
     public var settings: [String]
 
     /// Creates a finding.

@@ -44,35 +44,35 @@ public struct MachinePolicy: Hashable, Sendable, Codable {
         case stop
     }
 
-    /// Started elsewhere when its node is lost. Otherwise it gets another owner and stays off.
+    /// Whether the VM restarts on another node when its node fails. Otherwise, it gets a new owner and stays off.
     public var startsByItself: Bool
-    /// Who gets the room, and is started, first.
+    /// VMs with a higher priority are placed and started first.
     public var priority: Priority
-    /// The only nodes it may be placed on; empty for all.
+    /// The only nodes that can run the VM. Empty for all nodes.
     public var possibleOwners: [NodeName]
-    /// The best first.
+    /// Preferred owner nodes, most preferred first.
     public var preferredOwners: [NodeName]
-    /// Machines with the same word run on different nodes, as far as there are enough.
+    /// Anti-affinity group: VMs with the same value run on different nodes, if there are enough nodes.
     public var apart: String?
-    /// Machines with the same word run on one node, as far as it has room.
+    /// Affinity group: VMs with the same value run on the same node, if it has enough capacity.
     public var together: String?
-    /// The VMs that must be ready before this VM starts automatically; nil for none.
+    /// VMs that must be ready before this VM starts automatically. Absent for none.
     public var startAfter: [VMName]?
-    /// When the VMs that depend on this VM can start; nil for as soon as it runs.
+    /// Check that this VM must pass before its dependents start. Absent if it only has to run.
     public var readiness: Readiness?
-    /// How long they wait for that; nil for ``Readiness/defaultTimeoutSeconds``.
+    /// How long its dependents wait for this VM. Absent for 300.
     public var readinessTimeoutSeconds: Int?
-    /// True if balancing must not migrate the VM; otherwise nil.
+    /// Whether balancing must not migrate the VM.
     public var isExcludedFromBalancing: Bool?
-    /// nil for no limit.
+    /// After this many failovers within this many hours, the VM stays stopped until an administrator acts. Absent for no limit.
     public var failureLimit: FailureLimit?
-    /// nil for never.
+    /// Hours of the day during which the VM fails back to its preferred owner. Absent for no failback.
     public var failback: FailbackWindow?
-    /// True if ``Departure/stop`` saves the VM instead of shutting it down; otherwise nil. From level 14 on.
+    /// With the departure `stop`: the VM is saved instead of shut down. Requires configuration level 14.
     public var savesOnDrain: Bool?
-    /// nil for live.
+    /// How the VM leaves a node that is drained. Absent for live migration.
     public var departure: Departure?
-    /// The longest predicted downtime that a live migration may cause in a drain; nil for the default. From level 18 on.
+    /// The longest predicted downtime of a live migration in a drain. Absent for 5000. Requires configuration level 18.
     public var drainDowntimeMilliseconds: Int?
 
     /// The default of ``drainDowntimeMilliseconds``.

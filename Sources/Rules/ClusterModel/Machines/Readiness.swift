@@ -80,7 +80,7 @@ public struct ReadinessStatus: Hashable, Sendable, Codable {
         case notReady = "not-ready"
     }
 
-    /// The result, for programs.
+    /// The state is waiting while the VM waits for its own dependencies.
     public var state: State
     /// What the check found.
     public var detail: String

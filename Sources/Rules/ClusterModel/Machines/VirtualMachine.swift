@@ -3,31 +3,40 @@ import Foundation
 /// A machine as the cluster keeps it: its definition, and where its disks and its ownership record lie.
 public struct VirtualMachine: Hashable, Sendable, Codable {
     public var definition: VMDefinition
-    /// Where each disk begins, by ``VMDisk/name``; of most it is all.
+    /// First extent of each disk, by disk name. Most disks have only one extent.
     public var extents: [String: Extent]
-    /// Where disks go on that have grown. nil for none.
+    /// Additional extents of disks that have grown.
     public var moreExtents: [String: [Extent]]?
-    /// Disks that were taken out of the machine, with what is on them. nil for none.
+    /// Detached disks, which keep their data.
     public var detached: [VMDisk]?
-    /// UEFI variables; only with ``Firmware/uefi``.
+    /// Extent of the UEFI variables. Only for a UEFI VM.
     public var firmwareVariables: Extent?
-    /// Where on the shared disks it is written which node may run this machine.
+    /// Location of the ownership record, which names the node that is allowed to run the VM.
     public var ownershipSlot: OwnershipSlot
-    /// True while it is being made or deleted: its room is taken, what is on it counts for nothing, and it cannot be started. Nil, and
-    /// absent in JSON, for every other machine.
+    /// True while the VM is being created or deleted. Otherwise absent.
+    ///
+    /// The VM's space is allocated, its disk contents are invalid, and it cannot start.
     public var isIncomplete: Bool?
-    /// Its disks are being made what they were in this snapshot; some may be so already. nil for no revert under way.
+    /// Snapshot that the disks are being reverted to.
+    ///
+    /// Some disks may be reverted already.
     public var reverting: SnapshotName?
-    /// A snapshot that is being taken or deleted, so that some of its disks may have it and others not. It counts for nothing, and what is
-    /// there of it is removed. nil for none. From level 6 on.
+    /// Snapshot that is being created or deleted and cannot be used. Requires configuration level 6.
+    ///
+    /// Only some disks may have it, and its remains are removed.
     public var partialSnapshot: SnapshotName?
-    /// Disks that are being moved to another volume, by their names. nil for none.
+    /// Disks that are being moved to another volume, by disk name.
     public var moves: [String: DiskMove]?
-    /// What was never written on its disks, which are thin, is read from this backup until all of that is here. nil for none. From level 8 on.
+    /// Backup that supplies the data that has not been restored to the disks yet. Requires configuration level 8.
     public var origin: BackupOrigin?
-    /// True once the extents named ``journalName`` hold a formatted journal of recovery points; otherwise nil. From level 15 on.
+    /// Whether the VM has a journal with recovery points of replication. Requires configuration level 15.
+    ///
+    /// True once the extents named ``journalName`` hold a formatted journal.
     public var hasJournal: Bool?
-    /// The devices that the guest was asked to release. They stay in the definition until QEMU has removed them. From level 22 on.
+    /// Devices that the guest was asked to release. They stay in the definition until the guest releases them. Requires configuration level
+    /// 22.
+    ///
+    /// A device leaves the definition when QEMU has removed it.
     public var pendingRemovals: [VMDevice]?
 
     public init(
@@ -101,9 +110,11 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
 
 /// A disk on its way from one volume to another: besides its own room it has this.
 public struct DiskMove: Hashable, Sendable, Codable {
-    /// Where it goes, or came from.
+    /// Destination extents, or the source extents when the copy is complete.
     public var extents: [Extent]
-    /// All of it is there: ``VirtualMachine/extents(of:)`` are the new ones, and these go back.
+    /// Whether all data is on the new volume.
+    ///
+    /// If true, ``VirtualMachine/extents(of:)`` returns the new extents, and ``extents`` are to be freed.
     public var isDone: Bool
     public init(extents: [Extent], isDone: Bool = false) {
         self.extents = extents
@@ -148,42 +159,44 @@ public enum VMRunState: String, Hashable, Sendable, Codable, CaseIterable {
 public struct VMStatus: Hashable, Sendable, Codable {
     public var machine: VirtualMachine
     public var state: VMRunState
-    /// The node that may run it, from the ownership record.
+    /// Node that is allowed to run the VM, according to the ownership record.
     public var owner: NodeName?
     /// `isolated` or `down` if the owner is not in the cluster; otherwise nil. VMs keep running on an isolated node.
     public var ownerState: NodeState?
-    /// The failed node from which the VM is failing over; nil once the guest runs.
+    /// Failed node from which the VM is failing over. Absent once the guest runs.
     public var failoverSource: NodeName?
-    /// Counts changes of ownership.
+    /// Counter of ownership changes.
     public var epoch: UInt64
     public var processID: Int32?
-    /// The time of the saved state that the next start continues from; nil if there is none.
+    /// Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.
     public var savedAt: Date?
-    /// True if a user has paused the VM; otherwise nil.
+    /// True if a user has paused the VM. Otherwise absent.
     public var isPausedByUser: Bool?
-    /// What the guest reports; nil if the VM is not running.
+    /// What the running guest reports. The guest controls these values, so treat them as untrusted.
     public var guest: GuestInfo?
-    /// The shutdown and thaw requests that the guest has not completed; nil for none.
+    /// Shutdown and thaw requests that the guest has not completed.
     public var guestRequests: GuestRequests?
-    /// Why the state is what it is, when that is not obvious; a sentence.
+    /// Reason for the current state.
     public var note: String?
-    /// Where and when the cluster runs it by itself; nil where that is not known, or as it is by default.
+    /// High availability policy. Absent for the default policy, or if unknown.
     public var policy: MachinePolicy?
     /// The revision of the policy.
     public var policyRevision: Revision?
-    /// What it becomes when it is started the next time; nil where nothing waits for that.
+    /// Definition that takes effect at the next start.
     public var planned: VMDefinition?
-    /// When it was as its newest backup by a plan has it; nil for none.
+    /// Point in time of the newest backup that a backup plan created.
     public var backedUpAt: Date?
-    /// When it got its name. Earlier events and tasks with that name are about another VM. nil if unknown.
+    /// When the VM got its name. Earlier events and tasks with that name are about another VM. Absent if unknown.
     public var namedAt: Date?
-    /// nil if the VM has no counterpart at another site.
+    /// Role in replication. Absent if the VM has no counterpart at another site.
     public var replication: ReplicationSummary?
     /// Set until the failover to this site is committed.
     public var uncommittedFailover: UncommittedFailover?
-    /// The VM generation ID that the guest sees, or will see when it starts; nil if the guest has no such device.
+    /// VM generation ID. It changes when the VM is rolled back or copied. Absent if the guest has no such device.
     public var generationID: UUID?
-    /// True if the running guest is known to have enlarged ``VirtioQueues``; otherwise nil.
+    /// True if the running VM cannot migrate to QEMU 11.1 or later without a restart. Otherwise absent.
+    ///
+    /// See ``VirtioQueues``.
     public var hasEnlargedQueues: Bool?
 
     public init(

@@ -10,22 +10,24 @@ public enum MigrationKind: String, Hashable, Sendable, Codable, CaseIterable {
 public struct MigrationOrder: Hashable, Sendable, Codable {
     public var vm: VMName
     public var destination: NodeName
-    /// The node that it is to leave. The order is refused once it has; nil when it may be anywhere.
+    /// Expected source node. The request is rejected if the VM has already left this node.
     public var source: NodeName?
     public var kind: MigrationKind
-    /// The longest pause the operator accepts. A live migration does not switch over while it predicts a longer one.
+    /// Maximum acceptable downtime (blackout) of the guest. A live migration does not switch over while it predicts more.
     public var maxBlackoutMilliseconds: Int
-    /// Cap for the memory stream; nil for none.
+    /// Bandwidth limit for the memory stream.
     public var bandwidthBitsPerSecond: UInt64?
-    /// Whether the guest's vCPUs may be slowed down so that copying catches up.
+    /// Throttle the vCPUs so that the memory copy converges.
     public var autoConverge: Bool
-    /// Whether the machine may run on the destination before all its memory is there. Losing either node in that time loses its memory.
+    /// Run the VM on the destination before all memory is transferred. If either node fails during that time, the memory is lost.
     public var postCopy: Bool
-    /// Whether only what has changed in a page is sent; nil lets the guest's dirty rate decide. That takes memory of the source.
+    /// Send only the changed parts of each page. If absent, the guest's dirty rate decides. It needs additional memory on the source.
     public var compression: Bool?
-    /// The site of the destination; nil for this cluster. Only a ``SiteMoveRequest`` sets it.
+    /// Site of the destination, for a move to another site. Only in replies.
+    ///
+    /// Only a ``SiteMoveRequest`` sets it.
     public var site: SiteName?
-    /// True if the VM moves to another site without its memory; otherwise nil.
+    /// The VM moves to another site without its memory. Only in replies.
     public var isOffline: Bool?
 
     /// The default of ``maxBlackoutMilliseconds``.
@@ -78,7 +80,7 @@ public enum MigrationPhase: String, Hashable, Sendable, Codable, CaseIterable {
 /// A look at a migration under way.
 public struct MigrationProgress: Hashable, Sendable, Codable {
     public var phase: MigrationPhase
-    /// Passes over memory so far, the current one included; 1 is the first full pass.
+    /// Number of passes over memory so far, including the current pass.
     public var pass: Int
     /// Guest memory, in bytes.
     public var totalBytes: UInt64
@@ -89,12 +91,12 @@ public struct MigrationProgress: Hashable, Sendable, Codable {
     public var bytesPerSecond: UInt64
     /// How fast the guest changes memory, as QEMU measured at the end of the last pass.
     public var dirtyBytesPerSecond: UInt64
-    /// The pause to expect if it switched over now.
+    /// Predicted downtime of an immediate switchover.
     public var predictedBlackoutMilliseconds: Double?
-    /// How much the guest's vCPUs are slowed down, in per cent.
+    /// How much the guest's vCPUs are throttled, in percent.
     public var throttlePercent: Int
     public var elapsedMilliseconds: Double
-    /// What was just decided and why, when there is something to say: a sentence.
+    /// The latest decision and its reason.
     public var note: String?
 
     public init(

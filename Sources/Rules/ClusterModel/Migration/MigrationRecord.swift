@@ -6,23 +6,23 @@ public struct MigrationRecord: Hashable, Sendable, Codable {
     public var order: MigrationOrder
     public var source: NodeName
     public var outcome: MigrationOutcome
-    /// The node that may run the machine now. nil only when that could not be found out; the message says why.
+    /// Node that is now allowed to run the VM. Absent if unknown, with the reason in the message.
     public var owner: NodeName?
-    /// Whether the machine runs there now.
+    /// Whether the VM is running on its owner.
     public var isRunning: Bool
     public var startedAt: Date
-    /// From the order to the end.
+    /// Time from the request to the end of the migration.
     public var totalMilliseconds: Double
-    /// From the guest's stop on the source to its resumption.
+    /// Downtime (blackout): the time from pausing the guest to resuming it.
     public var blackoutMilliseconds: Double?
-    /// Longest silence of the guest on the network around the switchover: from its last frame on the source to its first on the
-    /// destination. nil when it sent nothing to measure with.
+    /// Longest interruption that a network peer observed: from the last frame on the source to the first on the destination. Absent if the
+    /// guest sent no frames.
     public var visibleGapMilliseconds: Double?
     public var transferredBytes: UInt64
     public var passes: Int
-    /// Frames that reached the source after the guest stopped there and were handed to it on the destination.
+    /// Number of frames that reached the source after the guest was paused, and were forwarded to the destination.
     public var forwardedFrames: Int
-    /// What happened and what the operator can do: sentences.
+    /// The result, and what to do.
     public var message: String
     /// The user who started the migration. Empty if the cluster started it, and nil if unknown.
     public var requestedBy: String?
@@ -64,9 +64,9 @@ public enum MigrationOutcome: String, Hashable, Sendable, Codable, CaseIterable 
 public struct MigrationPlan: Hashable, Sendable, Codable {
     public var order: MigrationOrder
     public var source: NodeName
-    /// What stands in the way; each a sentence. Empty when the migration may start.
+    /// Problems that prevent the migration. Empty if the migration can start.
     public var refusals: [String]
-    /// Guest memory that holds something, as far as known; all of it must cross the link once.
+    /// Guest memory in use, as far as it is known. All of it is transferred at least once.
     public var memoryBytes: UInt64
     /// Measured through QEMU's `calc-dirty-rate`.
     public var dirtyBytesPerSecond: UInt64
@@ -76,7 +76,7 @@ public struct MigrationPlan: Hashable, Sendable, Codable {
     public var predictedBlackoutMilliseconds: Double?
     public var predictedPasses: Int?
     public var willConverge: Bool
-    /// The prediction in words, with the numbers.
+    /// The prediction as text.
     public var summary: String
     /// The protection that the VM loses in a move to another site.
     public var warnings: [String]?
@@ -106,9 +106,9 @@ public struct MigrationStatus: Hashable, Sendable, Codable {
     public var order: MigrationOrder
     public var source: NodeName
     public var progress: MigrationProgress
-    /// Set once it ended.
+    /// Set when the migration has finished.
     public var record: MigrationRecord?
-    /// See ``MigrationPlan/warnings``. Only the reply that starts a move has them.
+    /// The protection that the VM loses in a move to another site. Only in the reply that starts the move.
     public var warnings: [String]?
     public init(id: UUID, order: MigrationOrder, source: NodeName, progress: MigrationProgress, record: MigrationRecord? = nil) {
         self.id = id

@@ -10,11 +10,11 @@ public struct ClusterNetwork: Hashable, Sendable, Codable {
     public static let mostInCluster = 1_024
 
     public var name: NetworkName
-    /// The interface by which it leaves each host. nil for a network that each node has for itself.
+    /// Uplink interface on each host. Absent for a network that is local to each node.
     public var uplink: String?
-    /// Its tag on the uplink; nil for what comes without one.
+    /// VLAN ID, 2 to 4094. Absent for untagged traffic.
     public var vlan: Int?
-    /// True when its guests may not speak to each other. nil for false.
+    /// If true, the guests in the network cannot communicate with each other.
     public var isIsolated: Bool?
     public var note: String?
 
@@ -80,19 +80,19 @@ public struct VLANRange: Hashable, Sendable, WrittenAsText {
 
 /// What one node has of a network.
 public struct NetworkReach: Hashable, Sendable, Codable {
-    /// That its machines are plugged into; nil when there is a problem.
+    /// Bridge that VMs connect to. Absent if there is a problem.
     public var bridge: String?
-    /// Why no machine can have it there, and what to do.
+    /// Why VMs cannot use the network on the node, and what to do.
     public var problem: String?
-    /// True when its uplink has no link now.
+    /// True if the uplink currently has no link.
     public var isUnlinked: Bool?
-    /// What the node's machines send and receive in it.
+    /// Traffic that the node's VMs send and receive in the network.
     public var bytesPerSecond: UInt64?
     /// Why the uplink's bond mode is unsuitable for VMs, and the remedy; nil if it is suitable.
     public var bondProblem: String?
     /// The VLANs that a trunk cannot carry, because an interface of the host takes their frames; nil for none.
     public var hostVLANs: [Int]?
-    /// True if VMs have VLAN trunks on the uplink, but the bridge of this network cannot provide them; otherwise nil.
+    /// True if VMs have VLAN trunks on the uplink, but the bridge cannot provide them.
     public var lacksTrunks: Bool?
     public init(bridge: String? = nil, problem: String? = nil) {
         self.bridge = bridge

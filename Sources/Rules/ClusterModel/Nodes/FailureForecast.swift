@@ -4,7 +4,7 @@ public struct FailureForecast: Hashable, Sendable, Codable {
     public var failedNodes: [NodeName]
     /// Whether the remaining nodes would have quorum.
     public var hasQuorum: Bool
-    /// True if ``hasQuorum`` is false only because a fact is unknown; otherwise nil.
+    /// True if hasQuorum is false only because a fact is unknown.
     public var isQuorumUnknown: Bool?
     /// The effect on the cluster. It names no VMs.
     public var summary: String
@@ -66,15 +66,15 @@ public struct VMForecast: Hashable, Sendable, Codable {
 
     /// The VM.
     public var name: VMName
-    /// Its current owner.
+    /// Current owner.
     public var node: NodeName
-    /// What happens to the VM.
+    /// A VM that fails and does not restart is down. A VM that does not run now is stopped.
     public var outcome: Outcome
     /// The node on which the VM restarts.
     public var destination: NodeName?
     /// Why the VM stays down, or what delays its restart.
     public var reason: String?
-    /// Why the VM of a failed node is not protected; nil if it is.
+    /// Why the VM is not protected. With the cause network, the VM restarts on a node whose uplink is down.
     public var cause: Cause?
 
     /// Creates the forecast for one VM.

@@ -4,21 +4,25 @@
 public struct NodeCondition: Hashable, Sendable, Codable {
     /// The access to each volume of the cluster, sorted by disk. The state of a volume that is not listed is unknown.
     public var volumes: [VolumeCondition] = []
-    /// Whether the node can use the witness; nil if there is none, or the node has not read it yet.
+    /// Absent if there is no witness or the access is unknown.
     public var hasWitnessAccess: Bool?
-    /// Why the node cannot store state, as a predicate whose subject is the node; nil if it can.
+    /// Why the node cannot store its state. Absent if it can.
+    ///
+    /// The text is a predicate whose subject is the node.
     public var systemDiskProblem: String?
     /// False if the node has failed to write its copy of the configuration, so that its vote does not count.
     public var storesConfiguration = true
-    /// The kernel and firmware files that VMs of the cluster need and QEMU cannot read, sorted; nil if unknown.
+    /// Kernel and firmware files that VMs need and QEMU cannot read. Absent if unknown.
     public var missingFiles: [String]? = []
-    /// The faults of the facilities that VMs of the cluster need, by the raw value of ``HostFacility``; nil for none.
+    /// Faults of the programs, devices and directories that VMs need, by facility.
+    ///
+    /// The keys are raw values of ``HostFacility``.
     public var facilityFaults: [String: NodeFault]?
-    /// The faults of the repositories that VMs are being restored from, by location; nil for none.
+    /// Faults of the repositories that VMs are being restored from, by location.
     public var repositoryFaults: [String: NodeFault]?
-    /// Whether the node can use the fence device of another node, by that node's name. An untested device is not listed.
+    /// Whether the node can use the fence device of another node, by node name. Untested devices are omitted.
     public var fenceDevices: [String: Bool] = [:]
-    /// The cluster links, storage paths and uplinks, in a stable order.
+    /// Storage paths, uplinks, and the cluster links that are down. The order is stable.
     public var links: [LinkCondition] = []
 
     /// Creates a condition without volumes or links.
@@ -53,9 +57,9 @@ public struct VolumeCondition: Hashable, Sendable, Codable {
     public var access: Access
     /// nil for a LUN of the SAN, and until the first query has completed.
     public var backend: BackendCondition?
-    /// Why a test write has not succeeded; nil if it has, if the node has no access, and from an older version.
+    /// Why a test write has not succeeded. Also absent if the node has no access. Absent from older versions.
     public var writeFault: NodeFault?
-    /// Why not all OSDs of the volume's Ceph pool have responded; nil if they have, for other volumes, and from an older version.
+    /// Why not all OSDs of the Ceph pool have responded. Absent from older versions.
     public var osdFault: NodeFault?
 
     /// Whether the node has lost its access to the whole volume, or to the part on some OSDs.

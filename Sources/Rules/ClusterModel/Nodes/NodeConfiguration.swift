@@ -47,9 +47,9 @@ public struct NodeConfiguration: Hashable, Sendable, Codable {
 /// Where a node is reached.
 public struct NodeAddress: Hashable, Sendable, Codable {
     public var name: NodeName
-    /// IP address on the cluster network: API calls between nodes.
+    /// IP address on the cluster network, for API calls between nodes.
     public var cluster: String
-    /// IP address on the migration network: memory streams.
+    /// IP address on the migration network, for memory streams.
     public var migration: String
     public init(name: NodeName, cluster: String, migration: String) {
         self.name = name

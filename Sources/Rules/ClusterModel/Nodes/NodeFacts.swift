@@ -10,50 +10,56 @@ public struct NodeFacts: Hashable, Sendable, Codable {
     public var node: NodeName
     public var apusVersion: String
     public var qemuVersion: String
+    /// Accelerator, detected by starting a minimal guest.
     public var acceleration: Acceleration
-    /// Why this acceleration is used: a sentence.
+    /// Why this accelerator is used.
     public var accelerationEvidence: String
-    /// Versioned machine types of its QEMU.
+    /// Versioned machine types that the node's QEMU supports.
     public var machineTypes: [String]
-    /// CPU models its QEMU can run with this acceleration.
+    /// CPU models that the node's QEMU can run with this accelerator.
     public var cpuModels: [String]
     public var memoryTotalMiB: Int
-    /// What a new machine can have: what is free, without what the machines here have not touched yet, and without a reserve for the host.
+    /// Memory available for a new VM. Excludes a host reserve and committed memory that VMs have not used yet.
     public var memoryAvailableMiB: Int
     public var bridges: [String]
-    /// Shared disks it has a session to.
+    /// Shared disks that the node is connected to.
     public var disks: [DiskID]
     public var machinesRunning: Int
-    /// Whether its kernel lets QEMU receive by post-copy (`vm.unprivileged_userfaultfd`).
+    /// Whether the host kernel allows QEMU to receive post-copy migrations. See the sysctl vm.unprivileged_userfaultfd.
     public var acceptsPostCopy: Bool
-    /// Bridges on which a machine that moves here is not heard at once, and after how many seconds it is: spanning tree is on.
+    /// For each bridge with spanning tree enabled, the seconds until a VM that migrates to this node is reachable.
     public var bridgeDelays: [String: Int]?
-    /// Bridges whose way out of the node has no link now: a plug, a cable or a switch is dead.
+    /// Bridges whose uplink has no link.
     public var unlinkedBridges: [String]?
-    /// The bridges that are down or have no forwarding uplink, including those of networks; nil for none, and from an older version.
+    /// Bridges that are down or have no forwarding uplink, by name. A routed or host-only bridge has no uplink. Absent from older versions.
+    ///
+    /// It includes the bridges of VM networks.
     public var bridgeFaults: [String: BridgeFault]?
-    /// Whether all that runs here was compared with the cluster's configuration, and ended where it is another's. Before that a node is given
-    /// nothing: it would take an old guest for the machine. nil from an older version.
+    /// Whether the VMs running on the node have been reconciled with the cluster configuration. Absent from older versions.
+    ///
+    /// Until then, the node receives no VMs, because it could mistake an old QEMU process for the VM.
     public var isCompared: Bool?
-    /// Hardware that it can build (``HardwareLayout``); nil for 1 only.
+    /// Device layouts that the node supports. Absent if it supports only layout 1.
+    ///
+    /// See ``HardwareLayout``.
     public var layouts: [Int]?
-    /// What a guest's processor can have here, as QEMU calls it; nil from an older version.
+    /// CPU features that are available to guests on this node, by their QEMU names. Absent from older versions.
     public var cpuFeatures: [String]?
-    /// `GenuineIntel`, `AuthenticAMD`; nil where that is not known.
+    /// GenuineIntel or AuthenticAMD.
     public var cpuVendor: String?
-    /// Packages that machines of some kinds need, and that are not installed; nil from an older version.
+    /// Debian packages that some types of VMs need and that are not installed on the node. Absent from older versions.
     public var missingPackages: [HostPackage]?
-    /// What the machines that run here were promised of its memory, in MiB, with what QEMU itself needs; nil from an older version.
+    /// Memory committed to the running VMs, including QEMU overhead. Absent from older versions.
     public var memoryPromisedMiB: Int?
-    /// The networks of the cluster, by their names; nil where there are none, and from an older version.
+    /// Status of the VM networks on the node, by network name. Absent from older versions.
     public var networks: [String: NetworkReach]?
-    /// Why KVM does not work on a node that requires it. Such a node accepts no VMs. nil if there is no problem.
+    /// Why KVM does not work on a node that requires it. Such a node accepts no VMs.
     public var accelerationProblem: String?
-    /// The accelerators with which it can receive a running VM; nil from an older version, which supports only ``acceleration``.
+    /// Accelerators with which the node can receive a running VM. Older versions support only ``acceleration``.
     public var accelerations: [Acceleration]?
-    /// The width of the host's physical addresses; nil if unknown.
+    /// Width of the host's physical addresses.
     public var cpuAddressBits: Int?
-    /// Why VMs under KVM get no vhost-net; nil if they do.
+    /// Why VMs under KVM cannot use vhost-net.
     public var vhostNetProblem: String?
     /// The warning about a console certificate that expires soon; nil for none.
     public var certificateWarning: String?
@@ -138,13 +144,13 @@ extension NodeFacts {
 public struct NodeStatus: Hashable, Sendable, Codable {
     public var name: NodeName
     public var address: String
-    /// nil when the node did not answer in time.
+    /// Absent if the node did not respond.
     public var facts: NodeFacts?
-    /// Why it did not answer.
+    /// Why the node did not respond.
     public var problem: String?
-    /// The node that writes volume metadata.
+    /// Whether the node writes the volume metadata.
     public var isCoordinator: Bool
-    /// As the cluster's configuration has it; nil where there is none.
+    /// State of the node in the cluster configuration.
     public var state: NodeState?
     public init(name: NodeName, address: String, facts: NodeFacts?, problem: String?, isCoordinator: Bool, state: NodeState? = nil) {
         self.state = state

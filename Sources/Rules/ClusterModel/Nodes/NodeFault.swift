@@ -14,7 +14,9 @@ public struct NodeFault: Hashable, Sendable, Codable {
 
     /// The effect on the VMs that need the checked resource.
     public var severity: Severity
-    /// A predicate whose subject is the node, such as `cannot write to the volume data`.
+    /// What the node cannot do, such as `cannot write to the volume data`.
+    ///
+    /// The text is a predicate whose subject is the node.
     public var problem: String
     /// What the administrator can do.
     public var remedy: String

@@ -1,11 +1,11 @@
 /// Machines that would stay down if a node were lost now.
 public struct NodeShortage: Hashable, Sendable, Codable {
     public var node: NodeName
-    /// Those of the highest priority, at most ``longestList``.
+    /// The VMs with the highest priority, at most ``longestList``.
     public var machines: [VMName]
-    /// How many there are.
+    /// Total number of VMs.
     public var count: Int
-    /// Why no other node can run the first of these VMs; nil if only memory is missing.
+    /// Why no other node can run the first of these VMs. Absent if the only cause is insufficient memory.
     public var reason: String?
     public static let longestList = 10
 

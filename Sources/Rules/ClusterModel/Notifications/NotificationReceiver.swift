@@ -11,7 +11,7 @@ public struct NotificationReceiver: Hashable, Sendable, Codable {
     public static let mostInCluster = 32
 
     public var name: ReceiverName
-    /// It is told of events that are at least as severe.
+    /// Minimum severity of the events to send.
     public var leastSeverity: ClusterEvent.Severity
     public var channel: Channel
     public init(name: ReceiverName, leastSeverity: ClusterEvent.Severity = .warning, channel: Channel) {
@@ -46,9 +46,10 @@ public struct NotificationReceiver: Hashable, Sendable, Codable {
 
 /// An HTTP server that gets each event by POST.
 public struct Webhook: Hashable, Sendable, Codable {
-    /// `http://` or `https://`. Administrators can read it; the history names only its host.
+    /// URL that receives each event, with its cluster and node, as a POST request. Administrators can read it. The event log shows only its
+    /// host.
     public var url: String
-    /// Signs what is sent, so that the server knows whom it is from.
+    /// Secret for signing requests: the apus-signature header contains the HMAC-SHA256 of the body.
     public var secret: Secret?
     public init(url: String, secret: Secret? = nil) {
         self.url = url
@@ -74,11 +75,13 @@ public struct MailSettings: Hashable, Sendable, Codable {
             }
         }
     }
-    /// A host name or an IP address.
+    /// Host name or IP address.
     public var server: String
     public var port: Int
+    /// Use starttls to upgrade the connection after it is opened, or tls to encrypt it from the start.
     public var encryption: Encryption
     public var sender: String
+    /// 1 to 20
     public var recipients: [String]
     public var user: String?
     public var password: Secret?

@@ -88,10 +88,10 @@ public struct ProtectionProblem: Hashable, Sendable, Codable {
 
 /// What the failure of one node, or of the witness, would do.
 public struct FailureImpact: Hashable, Sendable, Codable {
-    /// nil for the witness.
+    /// Absent for the witness.
     public var node: NodeName?
     public var verdict: ProtectionVerdict
-    /// nil if that is unknown.
+    /// Absent if unknown.
     public var keepsQuorum: Bool?
     /// A phrase such as "2 VMs would fail over".
     public var summary: String
@@ -130,6 +130,7 @@ public struct ProtectionStatus: Hashable, Sendable, Codable {
         case off
     }
 
+    /// The state is off if the protection is not configured, and pending before the first backup or recovery point.
     public var state: State
     /// Why the VM is not protected.
     public var reason: String?

@@ -29,13 +29,13 @@ public struct PeerSite: Hashable, Sendable, Codable {
 
 /// The resources that a peer's replicas may use in this cluster.
 public struct SiteGrant: Hashable, Sendable, Codable {
-    /// The volume space for the peer's replicas and their recovery points.
+    /// Volume space that the peer's replicas and their recovery points can use in this cluster.
     public var quotaBytes: UInt64
     /// Local network or bridge names, by their names at the peer.
     public var networks: [String: String]
     /// Local volume labels, by their labels at the peer.
     public var volumes: [String: String]
-    /// Whether the peer may move VMs to this cluster. A move starts a guest here, which discards the replica's older recovery points.
+    /// Whether the peer can migrate VMs to this cluster, which discards their older recovery points here.
     public var allowsMoves: Bool
 
     public init(quotaBytes: UInt64, networks: [String: String] = [:], volumes: [String: String] = [:], allowsMoves: Bool = false) {

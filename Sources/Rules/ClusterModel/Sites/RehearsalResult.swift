@@ -2,15 +2,15 @@ import Foundation
 
 /// The result of a rehearsal that passed or failed.
 public struct RehearsalResult: Hashable, Sendable, Codable {
-    /// The ID of the rehearsal and of its task.
+    /// Task ID of the rehearsal.
     public var id: UUID
     /// In start order.
     public var vms: [RehearsedVM]
-    /// The time to copy the disks, which a real failover does not need.
+    /// Time to copy the disks. It is not part of the recovery time.
     public var copySeconds: Int?
-    /// The time from the first start until all VMs were ready; nil if the rehearsal failed.
+    /// Time from the first start until all VMs were ready. Absent if the rehearsal failed.
     public var recoverySeconds: Int?
-    /// Why the rehearsal failed; nil if it passed.
+    /// Why the rehearsal failed. Absent if it passed.
     public var problem: String?
 
     /// Creates the result of a rehearsal that could not test any VM.
@@ -38,9 +38,9 @@ public struct RehearsedVM: Hashable, Sendable, Codable {
     public var name: VMName
     /// The age of the tested recovery point.
     public var dataLossSeconds: Int?
-    /// The time from the first start of the rehearsal until this guest responded; nil if the VM is not verified.
+    /// Time from the first start of the rehearsal until this guest responded. Absent if the VM is not verified.
     public var recoverySeconds: Int?
-    /// Why the VM is not verified.
+    /// Why the VM is not verified. Only the first 20 such VMs have it.
     public var problem: String?
 
     public init(name: VMName, dataLossSeconds: Int? = nil, recoverySeconds: Int? = nil, problem: String? = nil) {

@@ -14,11 +14,11 @@ public enum Weekday: String, Hashable, Sendable, Codable, CaseIterable {
 public struct RehearsalSchedule: Hashable, Sendable, Codable {
     public var name: RehearsalName
     public var vms: VMSelection
-    /// nil for every day.
+    /// Absent for every day.
     public var weekday: Weekday?
-    /// The start time, in minutes after midnight.
+    /// Start time in minutes after midnight.
     public var minute: Int
-    /// An IANA name such as `Europe/Berlin`. In a request, an empty name selects the time zone of the node.
+    /// IANA name of the time zone, such as Europe/Berlin. An empty name selects the time zone of the node.
     public var timeZone: String
 
     /// Creates a schedule, by default for all replicas on Sundays at 04:00.

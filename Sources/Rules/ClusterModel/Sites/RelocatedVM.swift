@@ -6,7 +6,7 @@ public struct RelocatedVM: Hashable, Sendable, Codable {
     public var name: VMName
     public var id: UUID
     public var tags: [MachineTag]?
-    /// The name of the other site. It remains after the pairing is removed.
+    /// Name of the other site. It remains after the pairing is removed.
     public var site: String
     /// Whether the VM was created at another site.
     public var hasRemoteOrigin: Bool

@@ -7,25 +7,26 @@ public struct ReplicaStatus: Hashable, Sendable, Codable {
     /// The name of the other site, or its ID if the pairing was revoked.
     public var site: String
     public var role: ReplicationRole
+    /// Counter of ownership changes between the sites.
     public var generation: UInt64
     public var settings: ReplicationSettings
     /// Send it with a change, to protect against concurrent changes.
     public var revision: Revision?
     public var owner: NodeName?
     public var health = ReplicationHealth.unknown
-    /// The age of the newest recovery point; nil if none is known.
+    /// Age of the newest recovery point. Absent if none is known.
     public var lagSeconds: Double?
-    /// The number of recovery points of a replica.
+    /// Number of recovery points. Only for a replica.
     public var pointCount: Int?
     /// Set until the failover to this site is committed.
     public var uncommittedFailover: UncommittedFailover?
-    /// The counters and the current step of a primary.
+    /// Only for a primary.
     public var progress: ReplicationProgress?
     /// Why replication does not work, or why its status is unknown.
     public var problem: String?
     /// Whether the site of the replica could start it together with the other replicas.
     public var siteFailover: ProtectionStatus?
-    /// True for a replica that the other site no longer updates; otherwise nil.
+    /// True for a replica that the other site no longer updates.
     public var isStale: Bool?
 
     /// Creates the status from the configuration alone. Fails if the VM is not replicated.
@@ -59,11 +60,11 @@ public enum ReplicationHealth: String, Hashable, Sendable, Codable, CaseIterable
 /// The role of a VM in replication, as part of its ``VMStatus``.
 public struct ReplicationSummary: Hashable, Sendable, Codable {
     public var role: ReplicationRole
-    /// The name of the other site, or its ID if the pairing was revoked.
+    /// Name of the other site, or its ID if the pairing was revoked.
     public var site: String
     /// Whether the cluster warns about the lag.
     public var isLate: Bool
-    /// See ``ReplicaStatus/isStale``.
+    /// True for a replica that the other site no longer updates.
     public var isStale: Bool?
 
     /// Summarizes the replication state of a VM.

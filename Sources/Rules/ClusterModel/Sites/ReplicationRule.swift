@@ -12,10 +12,13 @@ public struct ReplicationRule: Hashable, Sendable, Codable {
 
 /// A change of ``ReplicationSettings``. A nil field keeps its value.
 public struct ReplicationOptions: Hashable, Sendable, Codable {
+    /// From 1 to 86400. The default is 30.
     public var intervalSeconds: Int?
+    /// From 0 to 168. The default is 24.
     public var keepHours: Int?
-    /// 0 removes the bandwidth limit.
+    /// At least 100000, or 0 for no limit.
     public var bytesPerSecond: UInt64?
+    /// Whether to freeze the guest for one recovery point per hour. The default is false.
     public var isApplicationConsistent: Bool?
 
     public init(intervalSeconds: Int? = nil, keepHours: Int? = nil, bytesPerSecond: UInt64? = nil, isApplicationConsistent: Bool? = nil) {

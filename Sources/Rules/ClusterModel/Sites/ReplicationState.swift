@@ -51,11 +51,11 @@ public struct ReplicationSettings: Hashable, Sendable, Codable {
     public var intervalSeconds: Int
     /// How long hourly recovery points are kept.
     public var keepHours: Int
-    /// The bandwidth limit; nil for none.
+    /// Bandwidth limit of the VM. Absent for no limit.
     public var bytesPerSecond: UInt64?
-    /// True if the replica exists only for one planned move; otherwise nil.
+    /// True if the replica exists only for one migration.
     public var isTemporary: Bool?
-    /// True if the guest is frozen for one recovery point per hour; otherwise nil. From level 19 on.
+    /// True if the guest is frozen for one recovery point per hour. Requires configuration level 19.
     public var isApplicationConsistent: Bool?
 
     public init(intervalSeconds: Int = 30, keepHours: Int = 24, bytesPerSecond: UInt64? = nil, isTemporary: Bool? = nil) {

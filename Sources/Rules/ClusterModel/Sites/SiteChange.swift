@@ -70,12 +70,14 @@ public struct SiteContact: Hashable, Sendable, Codable {
 /// Changes to the settings of a peer. Settings that are nil are kept.
 public struct SiteUpdate: Hashable, Sendable, Codable {
     public var quotaBytes: UInt64?
-    /// Mappings to add or replace. An empty value removes a mapping.
+    /// Network mappings to add or replace, by the name at the peer. An empty value removes a mapping.
     public var networks: [String: String]?
-    /// Mappings to add or replace. An empty value removes a mapping.
+    /// Volume mappings to add or replace, by the label at the peer. An empty value removes a mapping.
     public var volumes: [String: String]?
     public var allowsMoves: Bool?
+    /// Addresses of the peer's nodes, as HOST or HOST:PORT.
     public var addresses: [SiteAddress]?
+    /// Whether replicated VMs can start while the peer is unreachable.
     public var ifUnreachable: UnreachableSitePolicy?
 
     public init(

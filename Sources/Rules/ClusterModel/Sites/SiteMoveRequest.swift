@@ -1,15 +1,15 @@
 /// A request to move a VM to a paired site.
 public struct SiteMoveRequest: Hashable, Sendable, Codable {
     public var site: SiteName
-    /// The destination node; nil lets the other site choose.
+    /// Destination node at the other site. If absent, that site chooses.
     public var node: NodeName?
-    /// Whether to shut the guest down and start it at the other site, instead of transferring its memory.
+    /// Shut the guest down and start it at the other site, instead of transferring its memory.
     public var restart: Bool?
-    /// The time allowed for the last memory pages. The last disk changes add to the downtime.
+    /// Time allowed for the last memory pages. Disk changes add to it.
     public var maxBlackoutMilliseconds: Int?
-    /// The bandwidth limit of the memory stream.
+    /// Bandwidth limit for the memory stream.
     public var bandwidthBitsPerSecond: UInt64?
-    /// Whether the guest may be throttled; nil means true.
+    /// Throttle the vCPUs so that the memory copy converges. The default is true.
     public var autoConverge: Bool?
 
     public init(site: SiteName, node: NodeName? = nil, restart: Bool? = nil) {

@@ -5,9 +5,9 @@ public struct UncommittedFailover: Hashable, Sendable, Codable {
     /// The snapshot that holds the newest recovery point in each thin disk.
     public static let snapshotName = "apus-failover"
 
-    /// The recovery point that the VM started from, or that is being restored.
+    /// ID of the recovery point that the VM started from. The other points are kept until the failover is committed.
     public var point: UUID
-    /// Whether the disks may hold only a part of the point. The VM must not start.
+    /// Whether the point is not completely restored yet. If the failover was interrupted, repeat it. The VM cannot start until then.
     public var isRestoring: Bool
 
     /// Creates the state in which a failover begins.

@@ -2,6 +2,7 @@
 public struct VMSelection: Hashable, Sendable, Codable, CustomStringConvertible {
     public var names: [VMName]?
     public var tag: MachineTag?
+    /// Selects all eligible VMs. Specify exactly one of names, tag and all.
     public var all: Bool?
 
     /// Creates a selection. Exactly one of the arguments must be set.

@@ -1,7 +1,7 @@
 /// The health of the Ceph pool or file system below a volume, as one node sees it.
 public struct BackendCondition: Hashable, Sendable, Codable {
     public var problems: [BackendProblem]
-    /// Whether the node can fence a Ceph client; nil if that is unknown, or the volume is local.
+    /// Whether the node can fence a Ceph client. Absent if unknown.
     public var canFence: Bool?
 
     /// Creates a condition.

@@ -42,13 +42,13 @@ public struct LocalDisk: Hashable, Sendable, Codable {
 
 /// An image in a Ceph cluster, with the credentials to open it.
 public struct RBDImage: Hashable, Sendable, Codable {
-    /// One entry per monitor, in the syntax of Ceph's `mon_host` option.
+    /// Monitor addresses, one entry for each monitor, as in Ceph's mon_host option.
     public var monitors: [String]
     public var pool: String
     public var image: String
-    /// The Ceph user, without the `client.` prefix.
+    /// Ceph user, without the client. prefix.
     public var user: String
-    /// The cephx key, in base64.
+    /// Key of the Ceph user, in base64.
     public var key: Secret
 
     /// Describes an image.
@@ -76,7 +76,7 @@ public struct BackendSummary: Hashable, Sendable, Codable, CustomStringConvertib
     public var node: NodeName?
     /// The monitors of a Ceph image.
     public var monitors: [String]?
-    /// The user of a Ceph image.
+    /// Ceph user. The key is never returned.
     public var user: String?
 
     /// Summarizes a backend.

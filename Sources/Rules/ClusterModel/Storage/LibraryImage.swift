@@ -1,13 +1,14 @@
 /// A disk image that the cluster keeps on a volume: an installation medium, or what new disks begin with.
 public struct LibraryImage: Hashable, Sendable, Codable {
-    /// In whole MiB; what is behind ``byteCount`` is zeros.
+    /// A multiple of 1 MiB. The bytes after ``byteCount`` are zeros.
     public var extent: Extent
-    /// Of the disk that the image holds.
+    /// Size of the disk in the image.
     public var byteCount: UInt64
-    /// SHA-256 of these bytes, in hexadecimal digits; nil while it is not whole.
+    /// SHA-256 of the disk contents, in hexadecimal. Absent while the image is incomplete.
     public var digest: String?
+    /// Milliseconds since 1970.
     public var addedAt: WallTime
-    /// The node that makes it; nil when it is whole.
+    /// Node that is creating the image.
     public var maker: NodeID?
 
     public init(extent: Extent, byteCount: UInt64, digest: String? = nil, addedAt: WallTime, maker: NodeID? = nil) {

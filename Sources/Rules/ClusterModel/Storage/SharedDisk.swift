@@ -15,7 +15,7 @@ public struct DiskID: RawRepresentable, Hashable, Sendable, Codable, Comparable,
 /// A contiguous run of bytes of one shared disk that holds one virtual disk.
 public struct Extent: Hashable, Sendable, Codable {
     public var disk: DiskID
-    /// From the start of the shared disk; a multiple of 1 MiB.
+    /// Offset from the start of the shared disk, a multiple of 1 MiB.
     public var byteOffset: UInt64
     public var byteCount: UInt64
     public init(disk: DiskID, byteOffset: UInt64, byteCount: UInt64) {
@@ -84,24 +84,26 @@ public struct SharedDiskStatus: Hashable, Sendable, Codable {
     public var byteCount: UInt64
     public var blockByteCount: Int
     public var content: DiskContent
-    /// Not yet given to an extent; nil unless the disk is a Cluster Shared Volume.
+    /// Free space. Set only for a volume.
     public var freeByteCount: UInt64?
-    /// What deleted machines still have, and lose as soon as somebody needs it. nil for nothing.
+    /// Space used by deleted VMs. It is freed when it is needed.
     public var deletedByteCount: UInt64?
     public var extents: [NamedExtent]
-    /// The extents that belong to deleted VMs; nil for none. Another VM can have the same name by now.
+    /// The extents that belong to deleted VMs. Another VM can have the same name by now.
     public var deletedExtents: [Extent]?
-    /// The size of the LUN, if it has grown on the array and ``byteCount`` has not followed yet.
+    /// Size of the LUN, if the LUN has grown and byteCount has not been updated yet.
     public var grownByteCount: UInt64?
-    /// How many extents the volume can hold; nil for other disks.
+    /// Maximum number of extents on the volume.
     public var extentLimit: Int?
     /// nil unless the disk is a volume and the node is a cluster member.
     public var volumeState: VolumeState?
-    /// The nodes that hold an ``ExtentLease`` on the volume; nil for none.
+    /// Nodes that still use an image or freed space on the volume. That space is not reused yet.
+    ///
+    /// These nodes hold an ``ExtentLease``.
     public var leasedBy: [String]?
-    /// The free space that has not been returned to Ceph yet; nil for none.
+    /// Free space that has not been returned to Ceph yet.
     public var pendingDiscardByteCount: UInt64?
-    /// nil for a LUN of the SAN.
+    /// Absent for a LUN of the SAN.
     public var backend: BackendSummary?
 
     public init(
@@ -123,6 +125,7 @@ public struct SharedDiskStatus: Hashable, Sendable, Codable {
 
 /// An extent with the name it bears in the partition table: `MACHINE/DISK`.
 public struct NamedExtent: Hashable, Sendable, Codable {
+    /// MACHINE/DISK
     public var name: String
     public var extent: Extent
     public init(name: String, extent: Extent) {

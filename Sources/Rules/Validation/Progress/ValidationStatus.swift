@@ -14,20 +14,24 @@ public struct ValidationStatus: Hashable, Sendable, Codable, Identifiable {
     public var id: UUID
     public var phase: Phase
     public var nodes: [NodeName]
-    /// The chosen tests, in the order of the catalogue.
+    /// The selected tests, in the order of the catalog.
     public var tests: [TestProgress]
-    /// Nothing since 0.2.0: every test of the catalogue can be carried out. Programs that were written for it may read this.
+    /// Empty if all tests can run. Always empty since version 0.2.0.
     public private(set) var unavailable: [ValidationTestID] = []
-    /// What was taken back on the nodes at the end, in sentences.
+    /// Changes that were undone on the nodes.
     public var cleanedUp: [String]
     public var elapsedMilliseconds: Int
-    /// Set once it ended: ``RunVerdict``.
+    /// Set when the validation has finished.
+    ///
+    /// See ``RunVerdict``.
     public var verdict: Verdict?
+    /// One-line summary of the result.
     public var sentence: String?
+    /// Limitations of the result, such as skipped or unfinished tests.
     public var reservation: String?
-    /// Why there is no report although it ended: a sentence.
+    /// Why there is no report.
     public var problem: String?
-    /// The page of the report: a path on the node that carried it out.
+    /// Path of the HTML report on the node that ran the validation.
     public var report: String?
 
     public init(id: UUID, phase: Phase = .collecting, nodes: [NodeName], tests: [TestProgress] = []) {
@@ -62,9 +66,9 @@ public struct TestProgress: Hashable, Sendable, Codable, Identifiable {
     public var steps: Int
     public var finishedSteps: Int
     public var milliseconds: Int
-    /// Set once it ended.
+    /// Set when the test has finished.
     public var verdict: Verdict?
-    /// The first thing to say about a test that did not pass: a sentence.
+    /// Main finding of a test that did not pass.
     public var remark: String?
 
     public init(_ test: ValidationTest, steps: Int) {
