@@ -106,7 +106,7 @@ let package = Package(
         library("Clients/Executors"),
         library("Clients/Processes", [subprocess, systemPackage]),
         library("Clients/Corosync", ["CCorosync", "ClusterModel", "DurableFiles", "Executors", "Processes"]),
-        library("Clients/QMP", ["Executors", "UnixSockets", logging, nioCore, nioPosix]),
+        library("Clients/QMP", ["ClusterModel", "Executors", "UnixSockets", logging, nioCore, nioPosix]),
         library("Clients/QEMU", ["CProcess", "ClusterModel", "Executors", "Processes", "QMP", "UnixSockets"]),
         library("Clients/SCSI"),
         library("Clients/ISCSI", ["CISCSI", "SCSI"]),
@@ -134,14 +134,18 @@ let package = Package(
         library("Clients/CloudInitSeed", ["ClusterModel"]),
         // By which files are known whole, and what manifests say of them.
         library("Clients/Checksums", [crypto]),
-        library("Clients/DiskImages", ["ByteStreams", "Checksums", "Executors", "NBD", "NBDClient", "Processes", "UnixSockets"]),
+        library("Clients/TarArchives"),
+        library(
+            "Clients/DiskImages",
+            ["ByteStreams", "Checksums", "DurableFiles", "Executors", "NBD", "NBDClient", "Processes", "TarArchives", "UnixSockets"]),
         // The libvirt and Proxmox VE hosts from which VMs are imported, and the transfer of their disks.
         library("Clients/SourceHosts", ["Processes"]),
         library("Clients/SourceDisks", ["DiskImages", "Executors", "Processes", "SourceHosts", crypto]),
         // The recovery points of a replica.
         library("Clients/RecoveryPoints", ["CZlib", "DiskImages", "Executors", crypto]),
         // Backups: repositories of restic, and disks as files that it copies.
-        library("Clients/Restic", ["ClusterModel", "DiskImages", "Executors", "NBDClient", "Processes", crypto, systemPackage]),
+        library(
+            "Clients/Restic", ["ClusterModel", "DiskImages", "DurableFiles", "Executors", "NBDClient", "Processes", crypto, systemPackage]),
         // Whether the host takes a user's password for right.
         library("Clients/PAM", ["CPAM", "Executors"]),
         // The host's watchdog, and the quorum and leases by which it is fed.
@@ -165,7 +169,7 @@ let package = Package(
         // The files of `apus apply` and `apus export`.
         library("API/Manifests", ["ApplyRules", "ClusterAPI", "ClusterModel", "VMDefinitions", yams]),
         // Machines of other products: what they become here.
-        library("API/VMImport", ["Checksums", "ClusterModel", "SourceHosts", "VMDefinitions"]),
+        library("API/VMImport", ["Checksums", "ClusterModel", "SourceHosts", "TarArchives", "VMDefinitions"]),
         library("API/ValidationReport", ["ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "Validation"]),
         library(
             "API/NodeClient",

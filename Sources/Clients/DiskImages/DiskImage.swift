@@ -1,5 +1,6 @@
 import Checksums
 import Foundation
+import TarArchives
 
 /// A disk image that somebody brings: raw, qcow2, VMDK, VHD, VHDX, VDI or QED, compressed or not, by itself or in an archive. What it is is
 /// told by its content, whatever it is called.
