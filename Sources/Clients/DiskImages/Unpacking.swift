@@ -1,4 +1,5 @@
 import Checksums
+import DurableFiles
 import Foundation
 import Processes
 
@@ -81,8 +82,7 @@ final class TemporaryFile: @unchecked Sendable {
 
     private func appendNow(_ bytes: [UInt8]) -> ImageProblem? {
         guard !bytes.isAllZero else { return nil }
-        var about = statvfs()
-        if fstatvfs(descriptor.number, &about) == 0, UInt64(about.f_bavail) * UInt64(about.f_frsize) < Self.reserve {
+        if let space = try? FileSystemSpace(descriptor: descriptor.number), space.availableBytes < Self.reserve {
             return ImageProblem(
                 source,
                 "does not fit in the free space of \(folder): its unpacked size exceeds \(byteCount >> 20) MiB. Unpack it in a directory "

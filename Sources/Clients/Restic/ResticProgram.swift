@@ -1,4 +1,5 @@
 import ClusterModel
+import DurableFiles
 import Executors
 import Foundation
 import Processes
@@ -119,10 +120,9 @@ struct ResticProgram: Sendable {
 
     /// Disables the cache if its file system has less than 2 GiB free. The cache grows with the repository, and restic has no limit for it.
     private var cacheOptions: [String] {
-        var usage = statvfs()
         let parent = URL(filePath: cache).deletingLastPathComponent().path
-        guard statvfs(cache, &usage) == 0 || statvfs(parent, &usage) == 0 else { return [] }
-        return UInt64(usage.f_bavail) * UInt64(usage.f_frsize) < 2 << 30 ? ["--no-cache"] : []
+        guard let space = (try? FileSystemSpace(at: cache)) ?? (try? FileSystemSpace(at: parent)) else { return [] }
+        return space.availableBytes < 2 << 30 ? ["--no-cache"] : []
     }
 
     /// The status is nil if restic was stopped because it could not open or lock the repository.

@@ -1,14 +1,14 @@
 import ClusterModel
+import DurableFiles
 import Foundation
 
 extension HostFacts {
     /// Why the node cannot create the state files of a VM in a directory, as a predicate whose subject is the node; nil if it can.
     package static func systemDiskProblem(at directory: String) -> String? {
-        var status = statvfs()
-        guard statvfs(directory, &status) == 0 else { return "cannot access its state directory \(directory)" }
-        if status.f_flag & UInt(ST_RDONLY) != 0 { return "has a read-only system disk" }
+        guard let space = try? FileSystemSpace(at: directory) else { return "cannot access its state directory \(directory)" }
+        if space.isReadOnly { return "has a read-only system disk" }
         // Root can use reserved blocks, but file systems also count some blocks as free that nothing can allocate.
-        let isLow = status.f_bavail * status.f_frsize < 1 << 20 || status.f_files > 0 && status.f_ffree < 16
+        let isLow = space.availableBytes < 1 << 20 || (space.freeInodes ?? .max) < 16
         return isLow && !canCreateFile(in: directory) ? "has a full system disk" : nil
     }
 

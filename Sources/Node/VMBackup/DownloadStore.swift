@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import DiskImages
+import DurableFiles
 import Executors
 import Foundation
 import Logging
@@ -90,11 +91,7 @@ actor DownloadStore {
         }
     }
 
-    private nonisolated func freeBytes() throws -> UInt64 {
-        var facts = statvfs()
-        guard statvfs(directory, &facts) == 0 else { throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EIO) }
-        return UInt64(facts.f_bavail) * UInt64(facts.f_frsize)
-    }
+    private nonisolated func freeBytes() throws -> UInt64 { try FileSystemSpace(at: directory).availableBytes }
 
     /// Returns the path of the only file in a directory, or replaces the directory with an archive.
     private static func pack(_ name: String, in root: String) async throws -> String {

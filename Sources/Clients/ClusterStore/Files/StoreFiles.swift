@@ -149,12 +149,8 @@ struct StoreFiles: Sendable {
         }
     }
 
-    /// Room for those without privileges, as statvfs(3) tells it; zero when it does not.
-    var freeBytes: UInt64 {
-        var status = statvfs()
-        guard statvfs(folder, &status) == 0 else { return 0 }
-        return UInt64(status.f_bavail) &* UInt64(status.f_frsize)
-    }
+    /// The space that is available without privileges; zero if it is unknown.
+    var freeBytes: UInt64 { (try? FileSystemSpace(at: folder))?.availableBytes ?? 0 }
 
     /// What the kernel said (errno) as an error about a path.
     func failure(_ path: String, code: Int32 = errno) -> StoreError {

@@ -1,4 +1,5 @@
 import CLocalDisk
+import DurableFiles
 import Foundation
 
 /// The operations on regular files that a volume directory needs.
@@ -19,8 +20,7 @@ extension LocalFile {
     /// Reserves the space of a range where the file system supports that. The content stays the same.
     func allocate(at offset: UInt64, count: UInt64) throws(EmulatedDiskError) {
         // A failed allocation would fill the file system.
-        var space = statvfs()
-        if fstatvfs(descriptor, &space) == 0, UInt64(space.f_bfree) * UInt64(space.f_frsize) < count {
+        if let space = try? FileSystemSpace(descriptor: descriptor), space.freeBytes < count {
             throw EmulatedDiskError(cannot: "allocate space for \(path)", code: ENOSPC)
         }
         guard clocal_allocate(descriptor, offset, count) == 0 || errno == EOPNOTSUPP, fsync(descriptor) == 0 else {

@@ -97,10 +97,8 @@ package actor UploadFolder {
 
     /// How much a file may grow. nil where that cannot be found out.
     func room() -> UInt64? {
-        var facts = statvfs()
         let folder = FileManager.default.fileExists(atPath: path) ? path : DurableFile.folder(of: path)
-        guard statvfs(folder, &facts) == 0 else { return nil }
-        let free = UInt64(facts.f_bavail) * UInt64(facts.f_frsize)
+        guard let free = try? FileSystemSpace(at: folder).availableBytes else { return nil }
         return free > Self.reserve ? free - Self.reserve : 0
     }
 

@@ -1,4 +1,5 @@
 import ClusterModel
+import DurableFiles
 import Foundation
 import KernelDisks
 import NodeStorage
@@ -109,7 +110,7 @@ enum StorageCollector {
         }
         facts.shares = (reader.text("/proc/self/mountinfo", for: "file shares").map(NetworkText.shares) ?? []).map { share in
             var share = share
-            share.freeBytes = SystemCollector.room(share.path)?.free
+            share.freeBytes = try? FileSystemSpace(at: share.path).availableBytes
             return share
         }
         return facts

@@ -1,4 +1,5 @@
 import ClusterModel
+import DurableFiles
 import Foundation
 import Glibc
 import NIOSSL
@@ -143,24 +144,12 @@ enum SystemCollector {
 
     private static func fileSystem(_ purpose: String, _ path: String) -> FileSystemFacts {
         var facts = FileSystemFacts(purpose: purpose, path: path)
-        guard let room = room(path) else { return facts }
-        facts.totalBytes = room.total
-        facts.freeBytes = room.free
-        facts.freeInodes = room.inodes
-        facts.isReadOnly = room.isReadOnly
+        guard let space = try? FileSystemSpace(at: path) else { return facts }
+        facts.totalBytes = space.totalBytes
+        facts.freeBytes = space.availableBytes
+        facts.freeInodes = space.freeInodes
+        facts.isReadOnly = space.isReadOnly
         return facts
-    }
-
-    /// statvfs(3).
-    static func room(_ path: String) -> (total: UInt64, free: UInt64, inodes: UInt64?, isReadOnly: Bool)? {
-        var facts = statvfs()
-        guard statvfs(path, &facts) == 0 else { return nil }
-        let unit = UInt64(facts.f_frsize)
-        let (total, one) = UInt64(facts.f_blocks).multipliedReportingOverflow(by: unit)
-        let (free, other) = UInt64(facts.f_bavail).multipliedReportingOverflow(by: unit)
-        guard !one, !other else { return nil }
-        // File systems without a table of inodes tell none at all.
-        return (total, free, facts.f_files == 0 ? nil : UInt64(facts.f_favail), facts.f_flag & 1 != 0)
     }
 
     private static func certificates(_ reader: inout FactReader, _ context: ProbeContext, _ facts: inout SystemFacts) {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import ClusterModel
+import DurableFiles
 import EmulatedDisks
 import Foundation
 
@@ -54,11 +55,11 @@ enum FirstVolume {
 
     /// The free space in the nearest directory that exists.
     private static func freeBytes(at path: String) throws -> UInt64 {
-        var info = statvfs()
-        if statvfs(path, &info) == 0 { return UInt64(info.f_bavail) * UInt64(info.f_frsize) }
-        guard errno == ENOENT, path != "/" else {
-            throw CommandFailure(message: "Cannot access \(path): \(String(cString: strerror(errno))). Check the path of --volume.")
+        do { return try FileSystemSpace(at: path).availableBytes } catch {
+            guard error.code == ENOENT, path != "/" else {
+                throw CommandFailure(message: "Cannot access \(path): \(error). Check the path of --volume.")
+            }
+            return try freeBytes(at: (path as NSString).deletingLastPathComponent)
         }
-        return try freeBytes(at: (path as NSString).deletingLastPathComponent)
     }
 }
