@@ -1,4 +1,5 @@
 import ClusterAPI
+import ClusterModel
 
 extension Browser {
     /// Does something in a tab of its own. The page that is open stays, with its connections.

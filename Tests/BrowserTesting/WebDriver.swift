@@ -1,5 +1,6 @@
 import AsyncHTTPClient
 import ClusterAPI
+import ClusterModel
 import Foundation
 import NIOCore
 import NIOFoundationEssentialsCompat

@@ -1,4 +1,5 @@
 import ClusterAPI
+import ClusterModel
 import Foundation
 
 /// Validates JSON against the part of JSON Schema that the description uses.

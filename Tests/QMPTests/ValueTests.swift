@@ -1,3 +1,4 @@
+import ClusterModel
 import Foundation
 import QMP
 import Testing
@@ -35,7 +36,7 @@ struct ValueTests {
             announceInitialMilliseconds: 9, announceMaxMilliseconds: 10, announceRounds: 11, announceStepMilliseconds: 12)
         let encoded = try JSONEncoder().encode(all)
         #expect(try JSONDecoder().decode(QMPMigrationParameters.self, from: encoded) == all)
-        #expect(try JSONDecoder().decode([String: QMPValue].self, from: encoded).count == 17)
+        #expect(try JSONDecoder().decode([String: JSONValue].self, from: encoded).count == 17)
         let none: QMPCommands.MigrateSetParameters = .migrateSetParameters(QMPMigrationParameters())
         #expect(try json(none) == [:])
     }

@@ -1,3 +1,4 @@
+import ClusterModel
 import Foundation
 
 /// How values become JSON on the wire: dates as ISO 8601 in UTC with milliseconds, `Data` as base64, absent optionals left out.
@@ -88,5 +89,17 @@ extension DecodingError {
         case is [String: Any].Type: "an object"
         default: "a different type of value"
         }
+    }
+}
+
+extension JSONValue {
+    /// The JSON form of a value.
+    public init(encoding value: some Encodable) throws {
+        self = try APICoding.decoder.decode(JSONValue.self, from: APICoding.encoder.encode(value))
+    }
+
+    /// The value of which this is the JSON form.
+    public func decoded<Value: Decodable>(as type: Value.Type) throws -> Value {
+        try APICoding.decoder.decode(Value.self, from: APICoding.encoder.encode(self))
     }
 }

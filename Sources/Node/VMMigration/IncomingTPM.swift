@@ -1,4 +1,5 @@
 import ClusterAPI
+import ClusterModel
 import Foundation
 import Logging
 import QEMU
@@ -36,7 +37,7 @@ package struct IncomingTPM: Sendable {
         let known = try await monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
         if known.contains(MachineTPM.extentNode) { return }
         let nodes = MachineTPM(beside: try await attachment(), isIncoming: true).nodesOnVolume.opened
-        for options in try nodes.map(LocalMachine.members) where !known.contains(where: { .string($0) == options["node-name"] }) {
+        for options in try nodes.map(LocalMachine.members) where !known.contains(where: { .text($0) == options["node-name"] }) {
             try await monitor.execute(.blockdevAdd(options))
         }
     }

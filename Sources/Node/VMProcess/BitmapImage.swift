@@ -83,9 +83,9 @@ package struct BitmapImage: Sendable {
     private func withImage(isReadOnly: Bool, _ body: () async throws -> Void) async throws {
         // A service that was killed during an earlier transfer leaves the node open.
         if try await local.monitor.execute(.queryNamedBlockNodes).contains(where: { $0.nodeName == imageNode }) { try await close() }
-        let options: [String: QMPValue] = [
-            "driver": "qcow2", "node-name": .string(imageNode), "read-only": .bool(isReadOnly), "backing": .null,
-            "file": .object(["driver": "file", "filename": .string(path)]),
+        let options: [String: JSONValue] = [
+            "driver": "qcow2", "node-name": .text(imageNode), "read-only": .boolean(isReadOnly), "backing": .null,
+            "file": .object(["driver": "file", "filename": .text(path)]),
         ]
         try await local.monitor.execute(.blockdevAdd(options), within: Self.timeout)
         do { try await body() } catch {

@@ -17,13 +17,13 @@ extension LocalMachine {
         if monitor.greeting.version.major < 10 {
             // In QEMU 7.2, a view reports the block status of the live disk. If the guest zeroes a block, the job would zero the copy
             // that the filter has made. Without block status, the job reads each cluster of 64 KiB, and the writer detects the zeros.
-            let rule = QMPValue.object(["event": "none", "iotype": "block-status", "immediately": true])
+            let rule = JSONValue.object(["event": "none", "iotype": "block-status", "immediately": true])
             try await monitor.execute(
                 .blockdevAdd([
-                    "driver": "blkdebug", "node-name": .string(copy.reader), "image": .string(copy.view), "inject-error": .array([rule]),
+                    "driver": "blkdebug", "node-name": .text(copy.reader), "image": .text(copy.view), "inject-error": .list([rule]),
                 ]))
             try await monitor.execute(
-                .blockdevAdd(["driver": "raw", "node-name": .string(copy.writer), "file": .string(copy.target), "detect-zeroes": "on"]))
+                .blockdevAdd(["driver": "raw", "node-name": .text(copy.writer), "file": .text(copy.target), "detect-zeroes": "on"]))
             (job.source, job.target, job.workers) = (copy.reader, copy.writer, 32)
         }
         job.bitmap = try await addAllocationBitmap(of: copy, to: job.source)
@@ -42,8 +42,8 @@ extension LocalMachine {
             ranges = try await Self.dataRanges(of: client, byteCount: byteCount)
         }
         // No command sets bits, but discards on an empty node do.
-        let empty = QMPValue.object(["driver": "null-co", "size": .integer(Int64(size))])
-        try await monitor.execute(.blockdevAdd(["driver": "raw", "node-name": .string(copy.map), "discard": "unmap", "file": empty]))
+        let empty = JSONValue.object(["driver": "null-co", "size": .integer(Int64(size))])
+        try await monitor.execute(.blockdevAdd(["driver": "raw", "node-name": .text(copy.map), "discard": "unmap", "file": empty]))
         try await monitor.execute(.bitmapAdd(bitmap, to: copy.map, granularity: granularity))
         try await withClient(of: copy.map, writable: true) { client, _ in
             for range in ranges {

@@ -58,24 +58,24 @@ extension LocalMachine {
         var writer: String { target + "-writer" }
 
         /// `blkdebug` is the QEMU driver with a configurable write-zeroes limit. Without rules it injects no errors.
-        var limiterOptions: [String: QMPValue] {
+        var limiterOptions: [String: JSONValue] {
             [
-                "driver": "blkdebug", "node-name": .string(limiter), "image": .string(top), "discard": "ignore",
+                "driver": "blkdebug", "node-name": .text(limiter), "image": .text(top), "discard": "ignore",
                 "max-write-zero": .integer(LocalMachine.maximumZeroBytes),
             ]
         }
-        func topOptions(on node: String) -> [String: QMPValue] {
-            ["driver": "raw", "node-name": .string(top), "file": .string(node), "discard": "unmap"]
+        func topOptions(on node: String) -> [String: JSONValue] {
+            ["driver": "raw", "node-name": .text(top), "file": .text(node), "discard": "unmap"]
         }
-        var filterOptions: [String: QMPValue] {
+        var filterOptions: [String: JSONValue] {
             [
-                "driver": "copy-before-write", "node-name": .string(filter), "file": .string(base), "target": .string(target),
+                "driver": "copy-before-write", "node-name": .text(filter), "file": .text(base), "target": .text(target),
                 "on-cbw-error": "break-snapshot", "cbw-timeout": .integer(LocalMachine.patience), "discard": "unmap",
             ]
         }
         /// The view rejects writes. A discard removes a range from it, and the filter no longer copies that range.
-        var viewOptions: [String: QMPValue] {
-            ["driver": "snapshot-access", "node-name": .string(view), "file": .string(filter), "discard": "unmap"]
+        var viewOptions: [String: JSONValue] {
+            ["driver": "snapshot-access", "node-name": .text(view), "file": .text(filter), "discard": "unmap"]
         }
     }
 

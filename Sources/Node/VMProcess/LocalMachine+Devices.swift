@@ -174,7 +174,7 @@ extension LocalMachine {
         let isThere = nodes.first { $0.nodeName == drive.id + "-lun" || $0.nodeName == drive.id + "-more" }
         // The name of the export, or the device, is a part of what QEMU calls the file.
         let export = options.first?["export"] ?? options.first?["filename"]
-        if case .string(let name)? = export, isThere?.image.filename.contains(name) == true { return }
+        if case .text(let name)? = export, isThere?.image.filename.contains(name) == true { return }
         if export == nil, isThere == nil { return }
         try await monitor.execute(.openTray(id: drive.id))
         try await monitor.execute(.removeMedium(id: drive.id))
@@ -184,8 +184,8 @@ extension LocalMachine {
         try await monitor.execute(.closeTray(id: drive.id))
     }
 
-    package static func members(_ json: String) throws -> [String: QMPValue] {
-        try JSONDecoder().decode([String: QMPValue].self, from: Data(json.utf8))
+    package static func members(_ json: String) throws -> [String: JSONValue] {
+        try JSONDecoder().decode([String: JSONValue].self, from: Data(json.utf8))
     }
 }
 

@@ -68,8 +68,8 @@ extension QMPClient {
         // An interrupted attempt leaves both. QEMU refuses to delete the one in use.
         if existing.count == 2 { existing = try await removeUnused(of: existing) }
         let old = existing.last == names[1] ? 1 : 0
-        options[0]["node-name"] = .string(names[1 - old])
-        options[1]["file"] = .string(names[1 - old])
+        options[0]["node-name"] = .text(names[1 - old])
+        options[1]["file"] = .text(names[1 - old])
         try await execute(.blockdevAdd(options[0]))
         do { try await execute(.blockdevReopen(options[1])) } catch {
             _ = try? await execute(.blockdevDel(nodeName: names[1 - old]))

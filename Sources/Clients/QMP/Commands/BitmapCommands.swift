@@ -1,3 +1,5 @@
+import ClusterModel
+
 extension QMPBlockNode {
     /// In which QEMU notes where a node is written.
     public struct Bitmap: Hashable, Sendable, Decodable {
@@ -61,15 +63,15 @@ extension QMPCommand where Self == QMPCommands.Transaction {
     public static func bitmapUnion(
         _ sources: [String: String], to name: String, of node: String, granularity: UInt32, isPersistent: Bool
     ) -> Self {
-        let bitmaps = sources.sorted { $0.key < $1.key }.map { QMPValue.object(["node": .string($0.key), "name": .string($0.value)]) }
+        let bitmaps = sources.sorted { $0.key < $1.key }.map { JSONValue.object(["node": .text($0.key), "name": .text($0.value)]) }
         return Self(actions: [
             .init(
                 type: "block-dirty-bitmap-add",
                 data: [
-                    "node": .string(node), "name": .string(name), "granularity": .integer(Int64(granularity)),
-                    "persistent": .bool(isPersistent),
+                    "node": .text(node), "name": .text(name), "granularity": .integer(Int64(granularity)),
+                    "persistent": .boolean(isPersistent),
                 ]),
-            .init(type: "block-dirty-bitmap-merge", data: ["node": .string(node), "target": .string(name), "bitmaps": .array(bitmaps)]),
+            .init(type: "block-dirty-bitmap-merge", data: ["node": .text(node), "target": .text(name), "bitmaps": .list(bitmaps)]),
         ])
     }
 }

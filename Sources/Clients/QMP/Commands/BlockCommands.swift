@@ -1,3 +1,5 @@
+import ClusterModel
+
 /// A node of the block layer, as `query-named-block-nodes` lists it and `query-block` shows what is inserted.
 public struct QMPBlockNode: Hashable, Sendable, Decodable {
     public var nodeName: String?
@@ -101,7 +103,7 @@ extension QMPCommands {
     }
     public struct BlockdevAdd: QMPCommand {
         public static let name = "blockdev-add"
-        public var options: [String: QMPValue]
+        public var options: [String: JSONValue]
         public func encode(to encoder: any Encoder) throws { try options.encode(to: encoder) }
     }
     public struct BlockdevDel: QMPCommand {
@@ -137,7 +139,7 @@ extension QMPCommand where Self == QMPCommands.BlockSetWriteThreshold {
 }
 extension QMPCommand where Self == QMPCommands.BlockdevAdd {
     /// Adds a node. `options` are `BlockdevOptions` (qapi/block-core.json): "driver", "node-name" and those of the driver.
-    public static func blockdevAdd(_ options: [String: QMPValue]) -> Self { Self(options: options) }
+    public static func blockdevAdd(_ options: [String: JSONValue]) -> Self { Self(options: options) }
 }
 extension QMPCommand where Self == QMPCommands.BlockdevDel {
     public static func blockdevDel(nodeName: String) -> Self { Self(nodeName: nodeName) }

@@ -1,3 +1,5 @@
+import ClusterModel
+
 /// A child of an object in QEMU's tree, as `qom-list` shows it.
 public struct QMPObjectChild: Hashable, Sendable, Decodable {
     public var name: String
@@ -21,11 +23,11 @@ extension QMPCommands {
         public static let name = "qom-set"
         public var path: String
         public var property: String
-        public var value: QMPValue
+        public var value: JSONValue
     }
     public struct DeviceAdd: QMPCommand {
         public static let name = "device_add"
-        public var options: [String: QMPValue]
+        public var options: [String: JSONValue]
         public func encode(to encoder: any Encoder) throws { try options.encode(to: encoder) }
     }
     public struct DeviceDel: QMPCommand {
@@ -34,7 +36,7 @@ extension QMPCommands {
     }
     public struct NetdevAdd: QMPCommand {
         public static let name = "netdev_add"
-        public var options: [String: QMPValue]
+        public var options: [String: JSONValue]
         public func encode(to encoder: any Encoder) throws { try options.encode(to: encoder) }
     }
     public struct NetdevDel: QMPCommand {
@@ -43,7 +45,7 @@ extension QMPCommands {
     }
     public struct BlockdevReopen: QMPCommand {
         public static let name = "blockdev-reopen"
-        public var options: [[String: QMPValue]]
+        public var options: [[String: JSONValue]]
     }
     public struct OpenTray: QMPCommand {
         public static let name = "blockdev-open-tray"
@@ -83,28 +85,28 @@ extension QMPCommand where Self == QMPCommands.QOMSet {
     /// - Warning: It must be another one. QEMU 7.2 ends at once, and the guest with it, when it is told to use the one that it uses already
     ///   (block.c, `bdrv_replace_child_noperm`).
     public static func setDrive(ofDevice path: String, to nodeName: String) -> Self {
-        Self(path: path, property: "drive", value: .string(nodeName))
+        Self(path: path, property: "drive", value: .text(nodeName))
     }
 }
 extension QMPCommand where Self == QMPCommands.DeviceAdd {
     /// Plugs a device in. `options` are as of `-device`.
-    public static func deviceAdd(_ options: [String: QMPValue]) -> Self { Self(options: options) }
+    public static func deviceAdd(_ options: [String: JSONValue]) -> Self { Self(options: options) }
 }
 extension QMPCommand where Self == QMPCommands.DeviceDel {
     /// Asks the guest to let go of a device, which is gone some time later, if at all.
     public static func deviceDel(id: String) -> Self { Self(id: id) }
 }
 extension QMPCommand where Self == QMPCommands.NetdevAdd {
-    public static func netdevAdd(_ options: [String: QMPValue]) -> Self { Self(options: options) }
+    public static func netdevAdd(_ options: [String: JSONValue]) -> Self { Self(options: options) }
 }
 extension QMPCommand where Self == QMPCommands.NetdevDel {
     public static func netdevDel(id: String) -> Self { Self(id: id) }
 }
 extension QMPCommand where Self == QMPCommands.BlockdevReopen {
     /// Changes what a node stands on while it is used. All its options must be given; what is left out is as by default.
-    public static func blockdevReopen(_ options: [String: QMPValue]) -> Self { Self(options: [options]) }
+    public static func blockdevReopen(_ options: [String: JSONValue]) -> Self { Self(options: [options]) }
     /// The same for several nodes at one moment.
-    public static func blockdevReopen(all options: [[String: QMPValue]]) -> Self { Self(options: options) }
+    public static func blockdevReopen(all options: [[String: JSONValue]]) -> Self { Self(options: options) }
 }
 extension QMPCommand where Self == QMPCommands.OpenTray {
     /// Opens a drive, also one that the guest has locked.

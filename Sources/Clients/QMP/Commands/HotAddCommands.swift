@@ -1,3 +1,5 @@
+import ClusterModel
+
 /// A position for a vCPU in the topology of a VM (qapi/machine.json, `HotpluggableCPU`).
 public struct QMPCPUSlot: Sendable, Decodable {
     private var type: String
@@ -15,10 +17,10 @@ public struct QMPCPUSlot: Sendable, Decodable {
     public var isOccupied: Bool { path != nil }
 
     /// The arguments of `device_add` that fill the slot.
-    public var deviceOptions: [String: QMPValue] {
-        var options = props.mapValues { QMPValue.integer($0) }
-        options["driver"] = .string(type)
-        options["id"] = .string("cpu\(core)")
+    public var deviceOptions: [String: JSONValue] {
+        var options = props.mapValues { JSONValue.integer($0) }
+        options["driver"] = .text(type)
+        options["id"] = .text("cpu\(core)")
         return options
     }
 }

@@ -1,3 +1,5 @@
+import ClusterModel
+
 /// Work that QEMU does beside the guest, as `query-jobs` lists it.
 public struct QMPJob: Hashable, Sendable, Decodable {
     public var id: String
@@ -56,7 +58,7 @@ extension QMPCommands {
 
         public struct Action: Hashable, Sendable, Encodable {
             public var type: String
-            public var data: [String: QMPValue]
+            public var data: [String: JSONValue]
         }
     }
 }
@@ -86,18 +88,18 @@ extension QMPCommand where Self == QMPCommands.DeleteSnapshot {
 extension QMPCommand where Self == QMPCommands.Transaction {
     /// Has qcow2 images keep what they hold at this moment.
     public static func takeSnapshot(_ name: String, of nodes: [String]) -> Self {
-        Self(actions: nodes.map { .init(type: "blockdev-snapshot-internal-sync", data: ["device": .string($0), "name": .string(name)]) })
+        Self(actions: nodes.map { .init(type: "blockdev-snapshot-internal-sync", data: ["device": .text($0), "name": .text(name)]) })
     }
 
     /// Starts backup jobs at one instant. Each job stays listed until it is dismissed.
     public static func backUp(_ jobs: [QMPBackupJob]) -> Self {
         Self(
             actions: jobs.map { job in
-                var data: [String: QMPValue] = [
-                    "job-id": .string(job.id), "device": .string(job.source), "target": .string(job.target), "sync": "full",
+                var data: [String: JSONValue] = [
+                    "job-id": .text(job.id), "device": .text(job.source), "target": .text(job.target), "sync": "full",
                     "auto-dismiss": false, "x-perf": ["max-workers": .integer(job.workers)],
                 ]
-                if let bitmap = job.bitmap { data.merge(["sync": "bitmap", "bitmap": .string(bitmap), "bitmap-mode": "never"]) { $1 } }
+                if let bitmap = job.bitmap { data.merge(["sync": "bitmap", "bitmap": .text(bitmap), "bitmap-mode": "never"]) { $1 } }
                 return Self.Action(type: "blockdev-backup", data: data)
             })
     }

@@ -1,12 +1,14 @@
+import ClusterModel
+
 extension QMPCommands {
     /// Makes a user-creatable object (qapi/qom.json).
     public struct ObjectAdd: QMPCommand {
         public static let name = "object-add"
         public var type: String
         public var id: String
-        public var properties: [String: QMPValue]
+        public var properties: [String: JSONValue]
 
-        public init(type: String, id: String, properties: [String: QMPValue] = [:]) {
+        public init(type: String, id: String, properties: [String: JSONValue] = [:]) {
             self.type = type
             self.id = id
             self.properties = properties
@@ -14,8 +16,8 @@ extension QMPCommands {
 
         public func encode(to encoder: any Encoder) throws {
             var members = properties
-            members["qom-type"] = .string(type)
-            members["id"] = .string(id)
+            members["qom-type"] = .text(type)
+            members["id"] = .text(id)
             try members.encode(to: encoder)
         }
     }
@@ -43,21 +45,21 @@ extension QMPCommand where Self == QMPCommands.ObjectAdd {
     public static func tlsCredentialsX509(
         id: String, directory: String, endpoint: QMPTLSEndpoint, verifyPeer: Bool = true, priority: String? = nil
     ) -> Self {
-        var properties: [String: QMPValue] = [
-            "dir": .string(directory), "endpoint": .string(endpoint.rawValue), "verify-peer": .bool(verifyPeer),
+        var properties: [String: JSONValue] = [
+            "dir": .text(directory), "endpoint": .text(endpoint.rawValue), "verify-peer": .boolean(verifyPeer),
         ]
-        if let priority { properties["priority"] = .string(priority) }
+        if let priority { properties["priority"] = .text(priority) }
         return Self(type: "tls-creds-x509", id: id, properties: properties)
     }
 
     /// A secret that QEMU reads from a file, so that it shows up neither in the list of processes nor in a log.
     public static func secret(id: String, file: String) -> Self {
-        Self(type: "secret", id: id, properties: ["file": .string(file), "format": "raw"])
+        Self(type: "secret", id: id, properties: ["file": .text(file), "format": "raw"])
     }
 
     /// Admits one identity. For TLS that is the distinguished name of the client's certificate, for example "CN=node-a".
     public static func authorizeOnly(id: String, identity: String) -> Self {
-        Self(type: "authz-simple", id: id, properties: ["identity": .string(identity)])
+        Self(type: "authz-simple", id: id, properties: ["identity": .text(identity)])
     }
 }
 extension QMPCommand where Self == QMPCommands.ObjectDel {

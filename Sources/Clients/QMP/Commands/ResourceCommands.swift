@@ -1,8 +1,10 @@
+import ClusterModel
+
 extension QMPCommands {
     /// Limits the requests of the guest to a disk (qapi/block.json). Block jobs and exports are not limited.
     public struct BlockSetIOThrottle: QMPCommand {
         public static let name = "block_set_io_throttle"
-        var arguments: [String: QMPValue]
+        var arguments: [String: JSONValue]
 
         public func encode(to encoder: any Encoder) throws { try arguments.encode(to: encoder) }
     }
@@ -23,9 +25,9 @@ extension QMPCommands {
 extension QMPCommand where Self == QMPCommands.BlockSetIOThrottle {
     /// Sets the limits of a disk for reads and writes together. nil removes a limit.
     public static func throttle(device path: String, iops: Int?, bytesPerSecond: UInt64?) -> Self {
-        let unlimited = QMPValue.integer(0)
+        let unlimited = JSONValue.integer(0)
         return Self(arguments: [
-            "id": .string(path), "iops": .integer(Int64(iops ?? 0)), "bps": .unsigned(bytesPerSecond ?? 0),
+            "id": .text(path), "iops": .integer(Int64(iops ?? 0)), "bps": .unsigned(bytesPerSecond ?? 0),
             "iops_rd": unlimited, "iops_wr": unlimited, "bps_rd": unlimited, "bps_wr": unlimited,
         ])
     }

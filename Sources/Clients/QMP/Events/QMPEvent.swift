@@ -1,3 +1,4 @@
+import ClusterModel
 import Foundation
 
 /// Something that QEMU reports by itself (qmp-spec.txt, section 2.5).
@@ -7,10 +8,10 @@ public struct QMPEvent: Hashable, Sendable {
     /// Microseconds since 1970 on the clock of QEMU's host. nil when QEMU could not read its clock.
     public var microsecondsSince1970: Int64?
     /// All data of the event, also of those that ``kind`` does not know.
-    public var data: [String: QMPValue]
+    public var data: [String: JSONValue]
     public var kind: Kind
 
-    public init(name: String, microsecondsSince1970: Int64?, data: [String: QMPValue], kind: Kind) {
+    public init(name: String, microsecondsSince1970: Int64?, data: [String: JSONValue], kind: Kind) {
         self.name = name
         self.microsecondsSince1970 = microsecondsSince1970
         self.data = data
@@ -100,7 +101,7 @@ extension QMPEvent: Decodable {
         let members = try decoder.container(keyedBy: Keys.self)
         name = try members.decode(String.self, forKey: .event)
         microsecondsSince1970 = try Self.microseconds(try members.decode(Timestamp.self, forKey: .timestamp), in: members)
-        data = try members.decodeIfPresent([String: QMPValue].self, forKey: .data) ?? [:]
+        data = try members.decodeIfPresent([String: JSONValue].self, forKey: .data) ?? [:]
         switch name {
         case "STOP": kind = .stop
         case "RESUME": kind = .resume

@@ -1,17 +1,14 @@
-import Foundation
-
 /// A JSON document as a value, for documents whose shape is decided at run time.
-public indirect enum JSONValue: Hashable, Sendable, Codable, ExpressibleByStringLiteral, ExpressibleByBooleanLiteral {
+public enum JSONValue: Hashable, Sendable, Codable {
     case null
     case boolean(Bool)
     case integer(Int64)
+    /// An unsigned 64-bit value, such as a size in QMP. Decoding uses this case only above `Int64.max`.
+    case unsigned(UInt64)
     case number(Double)
     case text(String)
     case list([JSONValue])
     case object([String: JSONValue])
-
-    public init(stringLiteral value: String) { self = .text(value) }
-    public init(booleanLiteral value: Bool) { self = .boolean(value) }
 
     /// Lists and objects in each other. Reading a value takes the longer the deeper it lies, and anybody may send one.
     public static let maximumDepth = 64
@@ -30,6 +27,8 @@ public indirect enum JSONValue: Hashable, Sendable, Codable, ExpressibleByString
             self = .boolean(value)
         } else if let value = try? container.decode(Int64.self) {
             self = .integer(value)
+        } else if let value = try? container.decode(UInt64.self) {
+            self = .unsigned(value)
         } else if let value = try? container.decode(Double.self) {
             self = .number(value)
         } else if let value = try? container.decode(String.self) {
@@ -47,6 +46,7 @@ public indirect enum JSONValue: Hashable, Sendable, Codable, ExpressibleByString
         case .null: try container.encodeNil()
         case .boolean(let value): try container.encode(value)
         case .integer(let value): try container.encode(value)
+        case .unsigned(let value): try container.encode(value)
         case .number(let value): try container.encode(value)
         case .text(let value): try container.encode(value)
         case .list(let value): try container.encode(value)
@@ -61,14 +61,12 @@ public indirect enum JSONValue: Hashable, Sendable, Codable, ExpressibleByString
     }
 }
 
-extension JSONValue {
-    /// The JSON form of a value.
-    public init(encoding value: some Encodable) throws {
-        self = try APICoding.decoder.decode(JSONValue.self, from: APICoding.encoder.encode(value))
-    }
-
-    /// The value of which this is the JSON form.
-    public func decoded<Value: Decodable>(as type: Value.Type) throws -> Value {
-        try APICoding.decoder.decode(Value.self, from: APICoding.encoder.encode(self))
-    }
+extension JSONValue: ExpressibleByStringLiteral, ExpressibleByBooleanLiteral, ExpressibleByIntegerLiteral, ExpressibleByArrayLiteral,
+    ExpressibleByDictionaryLiteral
+{
+    public init(stringLiteral value: String) { self = .text(value) }
+    public init(booleanLiteral value: Bool) { self = .boolean(value) }
+    public init(integerLiteral value: Int64) { self = .integer(value) }
+    public init(arrayLiteral elements: JSONValue...) { self = .list(elements) }
+    public init(dictionaryLiteral members: (String, JSONValue)...) { self = .object(Dictionary(members) { _, last in last }) }
 }
