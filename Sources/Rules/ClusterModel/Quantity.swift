@@ -92,6 +92,18 @@ public enum Quantity {
         return bytes.isMultiple(of: 1 << 20) ? text(mebibytes: bytes >> 20) : "\(bytes >> 10) KiB"
     }
 
+    /// Formats a size for a message. It rounds down to whole MiB, or to whole GiB from 10 GiB on.
+    public static func text(roundingDown bytes: UInt64) -> String {
+        bytes >= 10 << 30 ? "\(bytes >> 30) GiB" : bytes >= 1 << 20 ? "\(bytes >> 20) MiB" : "\(bytes) bytes"
+    }
+
+    /// Converts a size to the first binary unit in which it rounds to less than 1024. The caller chooses the precision.
+    public static func scaled(bytes: Double, byteUnit: String) -> (value: Double, unit: String) {
+        var result = (value: bytes, unit: byteUnit)
+        for unit in ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"] where abs(result.value) >= 1_023.5 { result = (result.value / 1_024, unit) }
+        return result
+    }
+
     private struct Term {
         var number: Double
         var unit: String

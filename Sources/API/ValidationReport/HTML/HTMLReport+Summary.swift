@@ -59,7 +59,7 @@ extension HTMLReport {
         .tag("td") {
             if let worst = findings.map(\.verdict).max() {
                 let count = findings.count { $0.verdict == worst }
-                Icons.verdict(worst, worst.needsCure ? FigureText.counted(count, worst.title.lowercased()) : worst.title)
+                Icons.verdict(worst, worst.needsCure ? counted(count, worst.title.lowercased()) : worst.title)
             } else {
                 Markup.tag("span", ["class": "quiet"]) { "–" }
             }

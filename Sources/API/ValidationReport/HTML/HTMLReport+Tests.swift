@@ -77,7 +77,7 @@ extension HTMLReport {
                 grids.isEmpty
                     ? table
                     : .tag("details", ["class": "more"]) {
-                        Markup.tag("summary") { "All \(FigureText.counted(result.findings.count, "result"))" }
+                        Markup.tag("summary") { "All \(counted(result.findings.count, "result"))" }
                         table
                     })
         }

@@ -134,14 +134,14 @@ public struct HTMLReport {
                         Markup.tag("span", ["class": "v-\(verdict.rawValue)"]) { Icons.icon(verdict) }
                         " "
                         Markup.tag("b") { "\(count)" }
-                        " " + Self.counted(verdict, count)
+                        " " + Self.noun(for: verdict, count: count)
                     }
                 }
             }
         }
     }
 
-    private static func counted(_ verdict: Verdict, _ count: Int) -> String {
+    private static func noun(for verdict: Verdict, count: Int) -> String {
         switch verdict {
         case .pass: "passed"
         case .warning: count == 1 ? "warning" : "warnings"

@@ -48,16 +48,9 @@ public enum FigureText {
         return Date(timeIntervalSince1970: Double(time.rawValue / 1_000)).formatted(.iso8601)
     }
 
-    /// `1 test`, `2 tests`.
-    static func counted(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
-
     private static func binary(_ number: Double) -> String {
-        var rest = number
-        for unit in ["bytes", "KiB", "MiB", "GiB", "TiB"] {
-            if abs(rest) < 1_023.5 { return "\(trimmed(rest)) \(unit)" }
-            rest /= 1_024
-        }
-        return "\(trimmed(rest)) PiB"
+        let (value, unit) = Quantity.scaled(bytes: number, byteUnit: "bytes")
+        return "\(trimmed(value)) \(unit)"
     }
 
     private static func decimalScaled(_ number: Double, _ unit: String) -> String {

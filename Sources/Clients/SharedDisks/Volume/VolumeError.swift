@@ -55,9 +55,7 @@ public enum VolumeError: Error, Hashable, CustomStringConvertible {
         }
     }
 
-    private func size(_ bytes: UInt64) -> String {
-        bytes >= 10 << 30 ? "\(bytes >> 30) GiB" : bytes >= 1 << 20 ? "\(bytes >> 20) MiB" : "\(bytes) bytes"
-    }
+    private func size(_ bytes: UInt64) -> String { Quantity.text(roundingDown: bytes) }
 }
 
 /// What became of a change of ownership that did not succeed. The difference decides whether a machine may go on running.

@@ -13,6 +13,3 @@ enum NodeList {
 extension String {
     var capitalizedFirst: String { prefix(1).uppercased() + dropFirst() }
 }
-
-/// Returns a number with its noun in the singular or the regular plural: `1 disk`, `2 disks`.
-func counted(_ number: some BinaryInteger, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }

@@ -107,7 +107,7 @@ struct AddPlan: RemoteCommand {
             let next = status.nextAt.map { " The next run starts \(Units.time($0)). To start one now: apus backup run \(name)" } ?? ""
             let foreign =
                 """
-                \nThe plan does not prune \(BackupText.count(preview.foreignCount, "backup")) that other clusters made. To change that, \
+                \nThe plan does not prune \(counted(preview.foreignCount, "backup")) that other clusters made. To change that, \
                 use --adopt.
                 """
             return "\(name) backs up \(status.plan.scope) \(status.plan.schedule).\(next)" + (preview.foreignCount > 0 ? foreign : "")
@@ -143,7 +143,7 @@ struct AddPlan: RemoteCommand {
         Console.progress(list + "\n")
         guard !yes else { return }
         let question = Question(
-            text: "Change the plan and delete \(BackupText.count(backups.count, "backup"))?", refusal: "The plan was not changed.",
+            text: "Change the plan and delete \(counted(backups.count, "backup"))?", refusal: "The plan was not changed.",
             warning: list)
         // A script that states the retention has named what it deletes.
         try keep != nil && !adopt ? question.confirm() : question.confirmExplicitly()

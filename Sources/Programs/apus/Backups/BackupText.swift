@@ -3,9 +3,6 @@ import ClusterModel
 import Foundation
 
 enum BackupText {
-    /// A number with a noun in the matching form: `1 backup`, `2 backups`.
-    static func count(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
-
     static func plans(_ plans: [BackupPlanStatus]) -> String {
         var table = Table("PLAN", "VMS", "REPOSITORY", "SCHEDULE", "RETENTION", "LAST RUN", "NEXT RUN", "NOTE")
         for status in plans {
@@ -14,7 +11,7 @@ enum BackupText {
                 status.plan.name.rawValue, "\(status.machines.count)", status.plan.repository,
                 status.plan.intervalMinutes == nil ? status.plan.time : status.plan.schedule, keeps(status.plan),
                 status.run.map { $0.endedAt == nil ? "now" : Units.time($0.beganAt) }, status.nextAt.map(Units.time),
-                status.repository?.findings != nil ? "the repository failed its check" : late == 0 ? nil : "\(count(late, "VM")) overdue")
+                status.repository?.findings != nil ? "the repository failed its check" : late == 0 ? nil : "\(counted(late, "VM")) overdue")
         }
         return table.text(none: "There are no backup plans. To create one, see: apus backup add --help")
     }
@@ -24,7 +21,7 @@ enum BackupText {
     static func plan(_ status: BackupPlanStatus) -> String {
         let (plan, run) = (status.plan, status.run)
         let last = run.map { run in
-            run.endedAt.map { "\(Units.time(run.beganAt)) to \(Units.time($0)), \(count(run.doneCount, "backup"))" }
+            run.endedAt.map { "\(Units.time(run.beganAt)) to \(Units.time($0)), \(counted(run.doneCount, "backup"))" }
                 ?? "since \(Units.time(run.beganAt)), \(run.doneCount) completed, \(run.leftCount) remaining"
         }
         let facts = Table.list(

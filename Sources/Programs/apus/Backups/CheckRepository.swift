@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import ClusterModel
 import NodeClient
 
 struct CheckRepository: RemoteCommand {
@@ -33,7 +34,7 @@ struct CheckRepository: RemoteCommand {
                 let list = BackupText.repository(repository)
                 Console.progress(list + "\n")
                 let question = Question(
-                    text: "Delete \(BackupText.count(repository.damaged.count, "damaged backup"))?", refusal: "Nothing was deleted.",
+                    text: "Delete \(counted(repository.damaged.count, "damaged backup"))?", refusal: "Nothing was deleted.",
                     warning: list)
                 if !yes { try question.confirmExplicitly() }
                 request.forget = repository.damaged.map(\.id)

@@ -43,7 +43,7 @@ struct BackUpCluster: RemoteCommand {
         } catch { throw CommandFailure(message: "\(error)") }
         let configuration = backup.configuration
         try show(["file": file]) {
-            let contents = "\(Units.count(configuration.machines.count, "VM")), \(Units.count(configuration.users.count, "user"))"
+            let contents = "\(counted(configuration.machines.count, "VM")), \(counted(configuration.users.count, "user"))"
             return "Saved the configuration of cluster \(configuration.cluster.name) to \(file) (\(contents))."
         }
     }

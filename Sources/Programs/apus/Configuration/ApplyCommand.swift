@@ -91,7 +91,7 @@ struct ApplyCommand: RemoteCommand {
         var lines = report.steps.flatMap { step -> [String] in
             [step.summary + (step.outcome == .planned ? "" : ": \(step.outcome.rawValue)")] + step.changes.map { "  " + $0 }
         }
-        let total = BackupText.count(report.steps.count, "step")
+        let total = counted(report.steps.count, "step")
         switch report.steps.first?.outcome {
         case nil: lines.append(report.remoteVMs == nil ? "No changes. The cluster matches the files." : "No changes at this site.")
         case .planned?: lines.append("\nPlanned \(total). Nothing was changed.")

@@ -35,7 +35,7 @@ struct ExportCommand: RemoteCommand {
                 try Data(file.text.utf8).write(to: url, options: .atomic)
             } catch { throw CommandFailure(message: "Cannot write \(url.path): \(CreateMachine.reason(error))") }
         }
-        try show(files) { "Exported \(BackupText.count(files.count, "file")) to \(directory)" }
+        try show(files) { "Exported \(counted(files.count, "file")) to \(directory)" }
     }
 
     private func destination(of file: ConfigurationFile, in directory: String) throws -> URL {

@@ -36,7 +36,7 @@ enum GuestText {
         case ..<120: "\(seconds) s"
         case ..<3_600: "\(seconds / 60) min"
         case ..<86_400: "\(seconds / 3_600) h \(seconds / 60 % 60) min"
-        default: "\(Units.count(seconds / 86_400, "day")) \(seconds / 3_600 % 24) h"
+        default: "\(counted(seconds / 86_400, "day")) \(seconds / 3_600 % 24) h"
         }
     }
 }

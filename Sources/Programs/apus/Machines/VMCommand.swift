@@ -196,7 +196,7 @@ struct VMCommand: AsyncParsableCommand {
 
         private static func hotAddLimits(_ definition: VMDefinition) -> String? {
             var limits: [String] = []
-            if let count = definition.maxVCPUs { limits.append(Units.count(count, "vCPU")) }
+            if let count = definition.maxVCPUs { limits.append(counted(count, "vCPU")) }
             if let size = definition.maxMemoryMiB { limits.append(Units.mebibytes(size)) }
             return limits.isEmpty ? nil : "up to " + limits.joined(separator: " and ")
         }

@@ -80,7 +80,7 @@ struct FailOverReplicas: RemoteCommand {
             throw CommandFailure(message: "No VM has failed over. \(blocked.problem ?? "")")
         }
         if !yes {
-            try Question(text: "Fail over \(Units.count(ready, "VM"))?", refusal: "No VM has failed over.", warning: text)
+            try Question(text: "Fail over \(counted(ready, "VM"))?", refusal: "No VM has failed over.", warning: text)
                 .confirmExplicitly()
         }
         // The confirmation applies only to the VMs that were shown.
@@ -98,7 +98,7 @@ struct FailOverReplicas: RemoteCommand {
         var lines = [table.text(none: ""), ""] + plans.compactMap(\.problem)
         lines += Set(plans.filter { $0.problem == nil }.flatMap { $0.warnings ?? [] }).sorted().map { "Warning: \($0)" }
         if let loss = plans.filter({ $0.isSkipped != true }).compactMap(\.dataLossSeconds).max() {
-            lines.append("A failover loses up to \(Units.count(loss, "second")) of data.")
+            lines.append("A failover loses up to \(counted(loss, "second")) of data.")
         }
         if plans.contains(where: { [.unreachable, .unpaired].contains($0.primary) }) {
             lines.append("Make sure that the VMs are off at the primary site. Otherwise they will run at both sites.")
@@ -204,7 +204,7 @@ extension RemoteCommand {
             if let copy = vms.first(where: { $0.machine.isIncomplete == true }), let note = copy.note {
                 return "\(copy.machine.name): \(note)"
             }
-            return "\(Units.count(vms.count { $0.state == .running }, "VM")) running at this site."
+            return "\(counted(vms.count { $0.state == .running }, "VM")) running at this site."
         }
         let results = try await OrderProgress.showing(progress, farewell: "Stopped waiting. To see the result, run: apus replica list") {
             try await client.call(endpoint, body: request)

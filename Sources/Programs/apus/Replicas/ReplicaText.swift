@@ -29,7 +29,7 @@ enum ReplicaText {
         let percent = status.progress?.fraction.map { " (\(Units.decimal($0 * 100, digits: 0))%)" } ?? ""
         let parts = [status.progress?.activity.map { $0 + percent }, status.problem].compactMap(\.self)
         if parts.isEmpty, let problem = status.progress?.freezeProblem { return "The last freeze failed. \(problem)" }
-        return parts.isEmpty ? status.pointCount.map { Units.count($0, "recovery point") } : parts.joined(separator: "; last error: ")
+        return parts.isEmpty ? status.pointCount.map { counted($0, "recovery point") } : parts.joined(separator: "; last error: ")
     }
 
     /// The state of a failover, and its recovery point.

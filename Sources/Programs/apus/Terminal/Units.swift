@@ -6,22 +6,12 @@ import Foundation
 enum Units {
     /// `512 MiB`, `1.5 GiB`.
     static func bytes(_ count: UInt64) -> String {
-        let names = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"]
-        var value = Double(count)
-        var unit = 0
-        // 1023.6 would round to 1024: the next unit says it better.
-        while value >= 1_023.5, unit < names.count - 1 {
-            value /= 1_024
-            unit += 1
-        }
+        let (value, unit) = Quantity.scaled(bytes: Double(count), byteUnit: "B")
         let whole = value >= 9.95 || (value * 10).rounded() == value.rounded() * 10
-        return "\(decimal(value, digits: whole ? 0 : 1)) \(names[unit])"
+        return "\(decimal(value, digits: whole ? 0 : 1)) \(unit)"
     }
 
     static func mebibytes(_ count: Int) -> String { bytes(UInt64(clamping: count).multipliedReportingOverflow(by: 1 << 20).partialValue) }
-
-    /// A count with a regular noun: `1 VM`, `2 VMs`.
-    static func count(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
 
     /// `2026-03-01T12:00:00Z`.
     static func time(_ date: Date) -> String { date.formatted(.iso8601) }

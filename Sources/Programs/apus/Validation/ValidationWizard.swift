@@ -115,7 +115,7 @@ struct ValidationWizard {
         if let cluster = offer.cluster {
             let names = request.nodes.isEmpty ? offer.nodes : request.nodes
             let more =
-                request.tokens.isEmpty ? "" : ", and \(Units.count(request.tokens.count, "new node"))"
+                request.tokens.isEmpty ? "" : ", and \(counted(request.tokens.count, "new node"))"
             prompt.say("Nodes of cluster \(cluster): \(names.map(\.rawValue).joined(separator: ", "))\(more).")
             return leaving()
         }
@@ -250,7 +250,7 @@ struct ValidationWizard {
         let more =
             request.tokens.isEmpty ? "" : " and \(request.tokens.count) more (by join token)"
         prompt.say("Nodes: \(nodes)\(more).")
-        prompt.say("\(Units.count(tests.count, "test")): \(counts.joined(separator: ", ")).")
+        prompt.say("\(counted(tests.count, "test")): \(counts.joined(separator: ", ")).")
         let disturbing = Disturbance.allNoticed.filter { kind in tests.contains { $0.disturbance == kind } }
         if disturbing.isEmpty {
             prompt.say("All selected tests are read-only and do not affect running workloads.")

@@ -21,7 +21,7 @@ struct WrittenDisks {
     }
 
     private static func obstacle(to disk: SharedDiskStatus) -> String? {
-        guard disk.extents.isEmpty else { return "it contains \(Units.count(disk.extents.count, "VM disk"))" }
+        guard disk.extents.isEmpty else { return "it contains \(counted(disk.extents.count, "VM disk"))" }
         guard disk.byteCount >= ScratchArea.smallestDisk else { return "it is smaller than \(Units.bytes(ScratchArea.smallestDisk))" }
         switch disk.content {
         case .empty, .clusterSharedVolume: return nil

@@ -62,8 +62,3 @@ extension VMDefinition {
         return resolved
     }
 }
-
-/// Formats a list for a message: the first few items and the number of the others.
-public func abbreviatedList(_ items: [String], showing count: Int = 5) -> String {
-    items.prefix(count).joined(separator: ", ") + (items.count > count ? " and \(items.count - count) more" : "")
-}

@@ -47,7 +47,9 @@ public struct PointRetention: Hashable, Sendable {
             }
             if vm.canSwitchPoint {
                 warnings.append("\(name) is powered off, and loses all writes and hardware changes since its failover.")
-                if copiedBytes > 0 { warnings.append("\(name) starts after \(Self.text(copiedBytes)) of thick disks are rewritten.") }
+                if copiedBytes > 0 {
+                    warnings.append("\(name) starts after \(Quantity.text(roundingDown: copiedBytes)) of thick disks are rewritten.")
+                }
             } else {
                 reserveCopy(of: copiedBytes + (machine.firmwareVariables?.byteCount ?? 0), besides: journal.usedBytes, in: machine)
                 planConversion(of: machine)
@@ -102,8 +104,6 @@ public struct PointRetention: Hashable, Sendable {
     private mutating func reserve(_ bytes: UInt64, for disk: String, of machine: VirtualMachine) {
         if let volume = machine.extents[disk]?.disk { neededBytes[volume, default: 0] += ReplicaAdmission.wholeMebibytes(bytes) }
     }
-
-    private static func text(_ bytes: UInt64) -> String { bytes < 10 << 30 ? "\(bytes >> 20) MiB" : "\(bytes >> 30) GiB" }
 }
 
 extension ClusterMachine {

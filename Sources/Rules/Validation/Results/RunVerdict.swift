@@ -1,3 +1,5 @@
+import ClusterModel
+
 /// The whole run in one line.
 public struct RunVerdict: Hashable, Sendable {
     /// The colour of the line.
@@ -27,7 +29,7 @@ public struct RunVerdict: Hashable, Sendable {
             let all = failures.map(Self.clause)
             let named = all.reduce(into: [String]()) { if !$0.contains($1), $0.count < Self.namedFailures { $0.append($1) } }
             let rest = all.count { !named.contains($0) }
-            clauses = named + (rest > 0 ? [Self.counted(rest, "more failure")] : [])
+            clauses = named + (rest > 0 ? [counted(rest, "more failure")] : [])
         } else if cancelled > 0 {
             verdict = .cancelled
             word = "Inconclusive"
@@ -38,14 +40,14 @@ public struct RunVerdict: Hashable, Sendable {
             clauses = ["none of the selected tests applies"]
         } else if warnings > 0 {
             verdict = .warning
-            word = "Suitable, with " + Self.counted(warnings, "warning")
+            word = "Suitable, with " + counted(warnings, "warning")
         } else {
             verdict = .pass
             word = "Suitable"
         }
         var limits: [String] = []
-        if cancelled > 0 { limits.append("\(Self.counted(cancelled, "test")) did not finish") }
-        if !run.options.skipped.isEmpty { limits.append("\(Self.counted(run.options.skipped.count, "test")) not selected") }
+        if cancelled > 0 { limits.append("\(counted(cancelled, "test")) did not finish") }
+        if !run.options.skipped.isEmpty { limits.append("\(counted(run.options.skipped.count, "test")) not selected") }
         reservation = limits.isEmpty ? nil : "\(limits.joined(separator: ", "))."
     }
 
@@ -55,6 +57,4 @@ public struct RunVerdict: Hashable, Sendable {
         let sentence = first.reason.hasSuffix(".") ? String(first.reason.dropLast()) : first.reason
         return sentence.isEmpty ? result.title : sentence
     }
-
-    static func counted(_ number: Int, _ noun: String) -> String { "\(number) \(noun)\(number == 1 ? "" : "s")" }
 }

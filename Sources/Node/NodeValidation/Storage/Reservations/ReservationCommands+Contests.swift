@@ -1,3 +1,4 @@
+import ClusterModel
 import Executors
 import Foundation
 import SCSI
