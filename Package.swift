@@ -234,8 +234,9 @@ let package = Package(
         library(
             "Node/NodeStorage",
             [
-                "Ceph", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles", "EmulatedDisks",
-                "Executors", "Heartbeat", "ISCSI", "KernelDisks", "MachineRules", "Membership", "NodeClient", "NodeContext", "NodeHost",
+                "Ceph", "Checksums", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles",
+                "EmulatedDisks", "Executors", "Heartbeat", "ISCSI", "KernelDisks", "MachineRules", "Membership", "NodeClient",
+                "NodeContext", "NodeHost",
                 "Processes", "QEMU", "Restic", "SCSI", "SharedDisks", "VMDefinitions", crypto, logging, systemPackage,
             ]),
         library(
@@ -273,8 +274,9 @@ let package = Package(
         library(
             "Node/VMImporter",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "DurableFiles", "Executors", "MachineRules", "NodeClient",
-                "NodeContext", "NodeStorage", "Processes", "SourceDisks", "SourceHosts", "VMImport", "VMRuntime", crypto, logging,
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "DurableFiles", "Executors", "MachineRules", "Membership",
+                "NodeClient", "NodeContext", "NodeStorage", "Processes", "SourceDisks", "SourceHosts", "VMImport", "VMRuntime", crypto,
+                logging,
             ]),
         library(
             "Node/VMReplication",

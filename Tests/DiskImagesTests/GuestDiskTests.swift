@@ -5,7 +5,7 @@ import Testing
 
 /// Thick and thin disks behave the same, with a real qemu-img and qemu-nbd.
 @Suite(.timeLimit(.minutes(2))) struct GuestDiskTests {
-    enum Access: CaseIterable { case read, copyToRaw, copyToThin }
+    enum Access: CaseIterable { case read, copyToThick, copyToThin, copyWithoutSnapshots }
 
     private static let size = 2 << 20
     private let content = Data(count: 1 << 20) + Data(repeating: 7, count: 1 << 16) + Data(count: 15 << 16)
@@ -15,26 +15,20 @@ import Testing
     private func space(isThin: Bool) async throws -> MemoryDisk {
         let space = MemoryDisk(byteCount: 3 << 20)
         space.fill(Self.size..<3 << 20, with: 0xff)
-        if isThin { try await ThinImage(in: space).make(byteCount: UInt64(Self.size), in: NSTemporaryDirectory()) }
-        try await GuestDisk(in: space, isThin: isThin, byteCount: UInt64(Self.size)).withWritableBytes(grow: neverGrows) {
-            try await $0.write([UInt8](repeating: 7, count: 1 << 16), at: 1 << 20)
-        }
+        let disk = GuestDisk(in: space, isThin: isThin, byteCount: UInt64(Self.size))
+        if isThin { try await disk.create(temporaryDirectory: NSTemporaryDirectory()) }
+        try await disk.withWritableBytes(grow: neverGrows) { try await $0.write([UInt8](repeating: 7, count: 1 << 16), at: 1 << 20) }
         return space
     }
 
     private func read(_ disk: GuestDisk, by access: Access) async throws -> Data {
-        switch access {
-        case .read: return try await disk.withBytes { try await Data($0.read(at: 0, count: Int($0.byteCount))) }
-        case .copyToRaw:
-            let target = MemoryDisk(byteCount: Int(disk.byteCount))
-            try await disk.write(to: target) { _ in }
-            return Data(target.bytes)
-        case .copyToThin:
-            let target = ThinImage(in: MemoryDisk(byteCount: 3 << 20))
-            try await target.make(byteCount: disk.byteCount, in: NSTemporaryDirectory())
-            try await disk.write(to: target) { _ in }
-            return try await read(GuestDisk(in: target.room, isThin: true, byteCount: disk.byteCount), by: .read)
-        }
+        guard access != .read else { return try await disk.withBytes { try await Data($0.read(at: 0, count: Int($0.byteCount))) } }
+        let space = MemoryDisk(byteCount: 4 << 20)
+        space.fill(0..<4 << 20, with: 0xff)
+        let target = GuestDisk(in: space, isThin: access != .copyToThick, byteCount: disk.byteCount)
+        try await target.create(temporaryDirectory: NSTemporaryDirectory())
+        try await target.fill(from: access == .copyWithoutSnapshots ? .content(of: disk) : .disk(disk)) { _ in }
+        return try await read(target, by: .read)
     }
 
     @Test(arguments: [false, true], Access.allCases)

@@ -2,7 +2,9 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Foundation
+import NodeStorage
 import Testing
+import VMDefinitions
 import VMRuntime
 
 @Suite("Images for new machines")

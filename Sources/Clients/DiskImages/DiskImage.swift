@@ -79,24 +79,20 @@ public struct DiskImage: Sendable {
         } catch let refusal as ImageTool.Refusal { throw Self.problem(remedy, kind, refusal) }
     }
 
-    /// Writes the disk that it holds to the beginning of one that has only zeros, durably.
+    /// Copies the content durably to the beginning of an empty disk.
     ///
-    /// - Parameter progress: From 0 to 1.
-    public func write(to disk: any ImageBytes, progress: @escaping @Sendable (Double) -> Void = { _ in }) async throws {
-        let total = Double(file.fileByteCount)
+    /// - Parameters:
+    ///   - format: The format of `disk`: `raw` or `qcow2`.
+    ///   - progress: From 0 to 1.
+    public func write(
+        to disk: any ImageBytes, format: String = "raw", progress: @escaping @Sendable (Double) -> Void = { _ in }
+    )
+        async throws
+    {
+        let (total, driver) = (Double(file.fileByteCount), kind.driver ?? "raw")
         try await reading { file in
-            guard kind != .raw, let driver = kind.driver else {
-                return try await disk.copy(file, isBlank: true) { progress(Double($0) / total) }
-            }
-            try await ImageTool.convert(file, driver, to: disk, "raw") { progress(Double($0) / total) }
-        }
-    }
-
-    /// The same for a thin disk that is empty.
-    public func write(to disk: ThinImage, progress: @escaping @Sendable (Double) -> Void = { _ in }) async throws {
-        let total = Double(file.fileByteCount)
-        try await reading { file in
-            try await ImageTool.convert(file, kind.driver ?? "raw", to: disk.room, "qcow2") { progress(Double($0) / total) }
+            if kind == .raw, format == "raw" { return try await disk.copy(file, isBlank: true) { progress(Double($0) / total) } }
+            try await ImageTool.convert(file, driver, to: disk, format) { progress(Double($0) / total) }
         }
     }
 

@@ -4,7 +4,7 @@
 public struct GuestDisk: Sendable {
     /// The size in the VM definition. The image of a thin disk that was enlarged offline is smaller until the VM starts.
     public let byteCount: UInt64
-    private let space: any ImageBytes
+    private let allocation: any ImageBytes
     /// The image of a thin disk; nil for a thick disk.
     public let thinImage: ThinImage?
 
@@ -16,9 +16,12 @@ public struct GuestDisk: Sendable {
     ///   - byteCount: The size that the guest sees.
     public init(in space: any ImageBytes, isThin: Bool, byteCount: UInt64) {
         self.byteCount = byteCount
-        self.space = isThin ? space : ResizedBytes(space, to: min(byteCount, space.byteCount))
+        allocation = space
         thinImage = isThin ? ThinImage(in: space) : nil
     }
+
+    /// The content of a thick disk.
+    private var space: any ImageBytes { ResizedBytes(allocation, to: min(byteCount, allocation.byteCount)) }
 
     // MARK: Random access
 
@@ -54,17 +57,38 @@ public struct GuestDisk: Sendable {
         return try await thinImage.serve(at: socket, body)
     }
 
-    // MARK: Bulk copies
+    // MARK: Creation and bulk copies
 
-    /// Copies the content durably to a raw disk that contains only zeros. It reports progress from 0 to 1.
-    public func write(to target: any ImageBytes, progress: @escaping @Sendable (Double) -> Void) async throws {
-        if let thinImage { return try await thinImage.write(to: target, progress: progress) }
-        try await target.copy(space, isBlank: true) { progress(Double($0) / Double(byteCount)) }
+    /// Makes the disk empty, whatever its space contained before.
+    ///
+    /// - Parameter progress: The bytes of a thick disk that have been zeroed.
+    public func create(temporaryDirectory: String, progress: @escaping @Sendable (UInt64) -> Void = { _ in }) async throws {
+        guard let thinImage else { return try await allocation.zero(at: 0, count: allocation.byteCount, progress: progress) }
+        try await thinImage.make(byteCount: byteCount, in: temporaryDirectory)
     }
 
-    /// Copies the content and any snapshots durably to an empty thin disk. It reports progress from 0 to 1.
-    public func write(to target: ThinImage, progress: @escaping @Sendable (Double) -> Void) async throws {
-        if let thinImage { return try await thinImage.copy(to: target, progress: progress) }
-        try await target.fill(from: space) { progress(Double($0) / Double(byteCount)) }
+    /// Copies content durably to the beginning of the empty disk. A thin disk must have the space for ``DiskSource/thinByteCount()``.
+    ///
+    /// - Parameter progress: From 0 to 1.
+    public func fill(from source: DiskSource, progress: @escaping @Sendable (Double) -> Void) async throws {
+        let format = thinImage == nil ? "raw" : "qcow2"
+        switch source {
+        case .file(let image): try await image.write(to: allocation, format: format, progress: progress)
+        case .raw(let bytes, _), .backup(let bytes, _):
+            let report: @Sendable (UInt64) -> Void = { progress(Double($0) / Double(bytes.byteCount)) }
+            if let thinImage { return try await thinImage.fill(from: bytes, progress: report) }
+            let end = bytes.byteCount / UInt64(allocation.blockByteCount) * UInt64(allocation.blockByteCount)
+            if source.overwritesDisk, end < allocation.byteCount { try await allocation.zero(at: end, count: allocation.byteCount - end) }
+            try await allocation.copy(bytes, isBlank: !source.overwritesDisk, progress: report)
+        case .content(let disk), .disk(let disk):
+            guard let image = disk.thinImage else { return try await fill(from: .raw(disk.space, thinByteCount: nil), progress: progress) }
+            if case .disk = source, let thinImage { return try await image.copy(to: thinImage, progress: progress) }
+            try await image.write(to: allocation, format: format, progress: progress)
+        }
+    }
+
+    /// Copies the content durably to a raw file or disk that contains only zeros. It reports progress from 0 to 1.
+    public func write(to target: any ImageBytes, progress: @escaping @Sendable (Double) -> Void) async throws {
+        try await GuestDisk(in: target, isThin: false, byteCount: target.byteCount).fill(from: .content(of: self), progress: progress)
     }
 }

@@ -13,6 +13,8 @@ public protocol ImageBytes: Sendable {
     func write(_ bytes: [UInt8], at offset: UInt64) async throws
     /// Makes a run read as zeros.
     func zero(at offset: UInt64, count: UInt64) async throws
+    /// Like ``zero(at:count:)``, and reports the bytes that are done.
+    func zero(at offset: UInt64, count: UInt64, progress: @escaping @Sendable (UInt64) -> Void) async throws
     /// All that was written before is durable.
     func synchronize() async throws
     /// What begins at `offset`, as far as that is known without reading: nothing but zeros, or perhaps data.
@@ -35,6 +37,10 @@ extension ImageBytes {
     /// 60 seconds.
     public var readTimeout: Duration { ImageTool.silence }
     public func run(at offset: UInt64) async -> ImageRun { ImageRun(isZero: false, end: byteCount) }
+    public func zero(at offset: UInt64, count: UInt64, progress: @escaping @Sendable (UInt64) -> Void) async throws {
+        try await zero(at: offset, count: count)
+        progress(count)
+    }
 
     /// Writes all of another disk to the beginning of this one, durably.
     ///

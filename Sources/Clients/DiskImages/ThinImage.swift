@@ -44,12 +44,14 @@ public struct ThinImage: Sendable {
         try await ImageTool.convert(disk, "raw", to: room, Self.driver, progress: progress)
     }
 
-    /// Writes what it holds to the beginning of a disk that has only zeros, durably.
+    /// Copies the content without its snapshots durably to an empty disk.
     ///
-    /// - Parameter progress: Of its own bytes, from 0 to 1.
-    public func write(to disk: any ImageBytes, progress: @escaping @Sendable (Double) -> Void) async throws {
+    /// - Parameters:
+    ///   - format: The format of `disk`: `raw` or `qcow2`.
+    ///   - progress: From 0 to 1.
+    public func write(to disk: any ImageBytes, format: String = "raw", progress: @escaping @Sendable (Double) -> Void) async throws {
         let total = Double(room.byteCount)
-        try await ImageTool.convert(room, Self.driver, options: Self.wholeTables, to: disk, "raw") { progress(Double($0) / total) }
+        try await ImageTool.convert(room, Self.driver, options: Self.wholeTables, to: disk, format) { progress(Double($0) / total) }
     }
 
     /// The size of an image with the content of a raw disk. Reads all ranges that are not known to be zero.
@@ -83,13 +85,6 @@ public struct ThinImage: Sendable {
     /// The size of an image with nothing but what the disk holds now.
     public func neededByteCount() async throws -> UInt64 {
         try await ImageTool.thinByteCount(of: room, Self.driver, diskBytes: guestByteCount(), options: Self.wholeTables)
-    }
-
-    /// Writes what it holds into another thin disk, which is empty and at least as large, durably. Snapshots stay behind.
-    ///
-    /// - Parameter progress: Of its own bytes.
-    public func write(to other: ThinImage, progress: @escaping @Sendable (UInt64) -> Void) async throws {
-        try await ImageTool.convert(room, Self.driver, options: Self.wholeTables, to: other.room, Self.driver, progress: progress)
     }
 
     // MARK: Snapshots

@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import Synchronization
 
@@ -5,6 +6,8 @@ import Synchronization
 final class CopySlots: Sendable {
     static let count = 2
     private let queue = Mutex<[UUID]>([])
+    /// Signaled when an import leaves the queue.
+    let releases = Broadcast()
 
     /// Adds the import to the queue if it is not in it, and returns whether it may copy.
     func request(for id: UUID) -> Bool {
@@ -15,5 +18,8 @@ final class CopySlots: Sendable {
     }
 
     /// Removes the import from the queue.
-    func release(_ id: UUID) { queue.withLock { $0.removeAll { $0 == id } } }
+    func release(_ id: UUID) {
+        queue.withLock { $0.removeAll { $0 == id } }
+        releases.signal()
+    }
 }

@@ -2,10 +2,10 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import MachineRules
+import NodeStorage
 import SourceDisks
 import SourceHosts
 import VMImport
-import VMRuntime
 
 /// Reads the source of an import, and converts it to a VM. The preview and the import use the same plan.
 struct ImportPlanner: Sendable {

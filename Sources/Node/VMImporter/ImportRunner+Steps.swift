@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import DiskImages
+import Executors
 import Foundation
 import Logging
 import MachineRules
@@ -65,18 +66,18 @@ extension ImportRunner {
     private var transfer: SourceTransfer { get throws { SourceTransfer(vm: try source, id: id) } }
 
     private func waitForSlot() async throws {
-        while !tools.slots.request(for: id) {
-            job.report(JobProgress(step: "Waiting for other imports"))
-            try await Task.sleep(for: .milliseconds(500))
-        }
+        if !tools.slots.request(for: id) { job.report(JobProgress(step: "Waiting for other imports")) }
+        guard await tools.slots.releases.wait(within: nil, until: { tools.slots.request(for: id) }) else { throw CancellationError() }
     }
 
-    /// Opens the disks, by their paths on the source host.
-    private func openDisks() async throws -> [String: any ImageBytes] {
-        let disks = try await target.openDisks()
-        var byPath: [String: any ImageBytes] = [:]
-        for (disk, path) in record.sourceDisks { byPath[path] = disks[disk] }
-        return byPath
+    /// Opens the disks while `body` runs, by their paths on the source host.
+    private func withDisks(
+        _ body: nonisolated(nonsending) ([String: any ImageBytes]) async throws -> SourceTransfer.Outcome
+    ) async throws -> SourceTransfer.Outcome {
+        let paths = record.sourceDisks
+        let outcome = try await target.withDisks { disks in try await body(paths.reduce(into: [:]) { $0[$1.value] = disks[$1.key] }) }
+        for note in outcome.notes { logger.info("the source host of an import reports", metadata: ["vm": "\(name)", "note": "\(note)"]) }
+        return outcome
     }
 
     private var progressHandler: @Sendable (SourceTransfer.Progress) -> Void {
@@ -96,11 +97,11 @@ extension ImportRunner {
 
     private func sync() async throws -> Bool {
         if record.life.phase == .copying { try await waitForSlot() }
-        let disks = try await openDisks()
         let (isBlank, date, start) = (!record.life.hasWritten, Date(), ContinuousClock.now)
-        try update { $0.life.hasWritten = true }
-        let outcome = try await transfer.sync(to: disks, isBlank: isBlank, progress: progressHandler)
-        log(outcome)
+        let outcome = try await withDisks { disks in
+            try update { $0.life.hasWritten = true }
+            return try await transfer.sync(to: disks, isBlank: isBlank, progress: progressHandler)
+        }
         syncedAt = date
         syncInterval = ImportLife.syncInterval(after: .now - start, hasCompared: outcome.comparedBytes > 0)
         if record.life.kind == .cold, outcome.isFinal { try await requireSameDisks() }
@@ -115,19 +116,14 @@ extension ImportRunner {
             if try await source.describe().state == .running { throw CutoverExpired() }
         }
         if !record.life.mayBeLocked { try await requireSameDisks() }
-        let disks = try await openDisks()
-        try Task.checkCancellation()
-        try update { $0.life.mayBeLocked = true }
-        let timeout = Duration.seconds(record.shutdownTimeoutSeconds)
-        let outcome = try await transfer.cutOver(
-            to: disks, shutdownTimeout: timeout, force: record.cutover?.force == true, progress: progressHandler)
-        log(outcome)
+        let (timeout, force) = (Duration.seconds(record.shutdownTimeoutSeconds), record.cutover?.force == true)
+        let outcome = try await withDisks { disks in
+            try Task.checkCancellation()
+            try update { $0.life.mayBeLocked = true }
+            return try await transfer.cutOver(to: disks, shutdownTimeout: timeout, force: force, progress: progressHandler)
+        }
         (syncedAt, poweredOffAt) = (Date(), outcome.poweredOffAt)
         return outcome.isFinal
-    }
-
-    private func log(_ outcome: SourceTransfer.Outcome) {
-        for note in outcome.notes { logger.info("the source host of an import reports", metadata: ["vm": "\(name)", "note": "\(note)"]) }
     }
 
     /// A disk that was added during the import would otherwise be missing from the new VM.

@@ -32,6 +32,7 @@ actor ImportRunner: NodeComponent {
     var poweredOffAt: ContinuousClock.Instant?
     /// Whether the cutover was delayed by a service restart or a loss of quorum, so that it can expire.
     var isCutoverResumed: Bool
+    private let recordChanges = Broadcast()
     private var failures = 0
     private var isStarted = false
     private var attempt: Task<Bool, any Error>?
@@ -76,6 +77,7 @@ actor ImportRunner: NodeComponent {
         if hasNewPhase, new.life.phase.isFinal { new.endedAt = Date() }
         do { try tools.store.save(new) } catch { throw translate(error, while: "Saving the import of \(name)") }
         record = new
+        recordChanges.signal()
         guard hasNewPhase else { return }
         (failures, problem) = (0, nil)
         recordPhaseEvent()
@@ -133,19 +135,14 @@ actor ImportRunner: NodeComponent {
                 if record.life.phase == .cuttingOver { isCutoverResumed = true }
             }
             if record.life.phase != .copying || delay > .zero { tools.slots.release(id) }
-            await sleep(for: delay)
+            // A request that changes the import ends the delay.
+            if delay > .zero { await recordChanges.wait(within: delay) { [before = record] in record != before } }
         }
         if record.life.phase == .canceled {
             job.markCanceled()
             throw error(.refused, "The import of \(name) was canceled.")
         }
         if let failure = record.life.failure { throw error(.failed, failure) }
-    }
-
-    /// Returns early when a request changes the import.
-    private func sleep(for delay: Duration) async {
-        let (before, deadline) = (record, ContinuousClock.now + delay)
-        while ContinuousClock.now < deadline, record == before, await pause(about: .milliseconds(250)) {}
     }
 
     /// - Returns: The delay until the next step.

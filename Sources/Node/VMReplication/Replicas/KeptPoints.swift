@@ -109,7 +109,7 @@ struct KeptPoints: SitePart {
         guard let disk = try await disks.entry().machine.storedDisk(name), disk.isThin == true else {
             throw error(.failed, "\(disks.verified.name) no longer has the thin disk \(name), which its recovery points need.")
         }
-        return try await ThinImage(in: disks.bytes(of: name)).growing { minimum in
+        return try await disks.image(of: name).growing { minimum in
             try await disks.grow(name, to: minimum, preferred: minimum + ThinRoom.next(after: minimum, for: disk.byteCount))
         }
     }

@@ -28,7 +28,7 @@ extension ReplicaDisks {
             guard added.count >= 2, let metadata = added.dropLast().last else {
                 throw error(.failed, "The space for the conversion of disk \(disk.name) was freed. Repeat the failover.")
             }
-            try await ThinImage(in: guarded(storage.bytes(of: [metadata]))).writeMetadata(forRawDiskOf: disk.byteCount)
+            try await storage.openImage(in: [metadata], through: guarded).writeMetadata(forRawDiskOf: disk.byteCount)
             machine = InPlaceConversion.converting(disk.name, in: machine)
         }
         try await commit(machine)

@@ -73,7 +73,7 @@ struct ReplicaDisks: SitePart {
             guard let size = point.diskByteCounts[disk.name], size <= disk.byteCount else { continue }
             disks[index].byteCount = size
             // After an interrupted enlargement, an image is larger than the definition.
-            if disk.isThin == true, try await ThinImage(in: bytes(of: disk.name)).guestByteCount() > size {
+            if disk.isThin == true, try await image(of: disk.name).guestByteCount() > size {
                 // QEMU allocates tables for the discarded range. A full volume must not prevent the failover.
                 do { try await resizeImage(of: disks[index]) } catch {
                     try Task.checkCancellation()
@@ -98,7 +98,7 @@ struct ReplicaDisks: SitePart {
 
     /// Sets the size of a thin disk's image.
     func resizeImage(of disk: VMDisk) async throws {
-        try await ThinImage(in: bytes(of: disk.name)).resize(to: disk.byteCount, allowsShrinking: true) {
+        try await image(of: disk.name).resize(to: disk.byteCount, allowsShrinking: true) {
             try await grow(disk.name, to: $0)
         }
     }
@@ -167,6 +167,8 @@ struct ReplicaDisks: SitePart {
     func bytes(of disk: String) async throws -> any ImageBytes {
         guarded(try await storage.bytes(of: entry().machine.extents(of: disk)))
     }
+
+    func image(of disk: String) async throws -> ThinImage { try await storage.openImage(of: disk, in: entry().machine, through: guarded) }
 
     func guarded(_ bytes: StoredBytes) -> any ImageBytes {
         GuardedBytes(base: bytes) { write in

@@ -89,8 +89,9 @@ struct ReplicaReconfiguration: SitePart {
         for disk in wanted.disks {
             let old = machine.storedDisk(disk.name)?.byteCount ?? 0
             if disk.isThin == true, old == 0 || disk.byteCount < old {
-                let bytes = try await disks.grow(disk.name, to: ThinRoom.first(for: disk.byteCount))
-                try await ThinImage(in: bytes).make(byteCount: disk.byteCount, in: configuration.directories.state)
+                _ = try await disks.grow(disk.name, to: ThinRoom.first(for: disk.byteCount))
+                let new = try await storage.open(disk, of: disks.entry().machine, through: disks.guarded)
+                try await new.create(temporaryDirectory: configuration.directories.state)
             } else if disk.isThin == true, disk.byteCount > old {
                 // If the definition changed first, a full volume could prevent the opening of the disk for a failover.
                 try await disks.resizeImage(of: disk)

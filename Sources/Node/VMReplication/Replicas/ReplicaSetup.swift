@@ -137,7 +137,7 @@ struct ReplicaSetup: SitePart {
                 }
                 // Concurrent creations may have passed the first check together.
                 _ = try ReplicaAdmission.allowance(minimum: 0, for: site, in: await currentState())
-                try await maker.fill(machine, [:], nil, [], progress)
+                try await maker.fill(machine, from: .replica, progress)
             }
         }
     }

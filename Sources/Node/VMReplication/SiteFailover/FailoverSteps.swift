@@ -124,18 +124,12 @@ struct FailoverSteps: SitePart {
         return try await replicas.withPoint(original.id, pointID) { point, disks in
             let copy = TestCopy.definition(of: try await replicas.definition(of: point.id, for: entry), named: name, id: UUID())
             try DefinitionRules.check(copy)
-            try await maker.checkIsNew(copy)
-            var parts = BackupParts(testOf: original.id)
-            parts.rehearsal = step.rehearsal
-            if let variables = disks[VirtualMachine.firmwareVariablesName] {
-                parts.variables = try await variables.read(at: 0, count: Int(variables.byteCount))
-            }
-            let sources = disks.filter { copy.disks.map(\.name).contains($0.key) }.mapValues(DiskSource.recoveryPoint)
-            let found = result(copy.name, point)
-            _ = try await maker.begin(copy.name, copy.id) { [parts] (progress) async throws(APIError) in
-                try await maker.make(CreateMachineRequest(definition: copy), from: sources, nil, parts, progress)
-            }
-            return found
+            let stored = disks[VirtualMachine.firmwareVariablesName]
+            let variables = try await stored?.read(at: 0, count: Int(stored?.byteCount ?? 0))
+            let sources = disks.filter { copy.disks.map(\.name).contains($0.key) }.mapValues { DiskSource.raw($0, thinByteCount: nil) }
+            let plan = CreationPlan.testCopy(sources, variables: variables, of: original.id, rehearsal: step.rehearsal)
+            try await maker.create(CreateMachineRequest(definition: copy), from: plan)
+            return result(copy.name, point)
         }
     }
 

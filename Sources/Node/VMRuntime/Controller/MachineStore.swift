@@ -51,7 +51,7 @@ package struct StoredMachine: Codable, Hashable, Sendable {
     /// Set while it moves to or from another site.
     package var siteMove: StoredSiteMove?
     /// Set while an import fills the disks of the incomplete VM.
-    var importing: ImportReservation?
+    package var importing: ImportReservation?
     /// The shutdown and thaw requests that the guest has not completed.
     var guestRequests: GuestRequests?
 

@@ -1,27 +1,12 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import DiskImages
 import Foundation
 import NodeContext
 import NodeStorage
 import Restic
 import VMDefinitions
-
-/// What a machine has of a backup, beside what is on its disks.
-package struct BackupParts: Sendable {
-    /// Those of its UEFI, with what its TPM kept.
-    package var variables: [UInt8]?
-    /// Its disks are left empty, and read from there; nil when they are copied at once.
-    var origin: BackupOrigin?
-    /// The UUID of the replica, if the VM is a test copy of a recovery point.
-    var testOf: UUID?
-    /// The rehearsal that the test copy belongs to.
-    package var rehearsal: UUID?
-
-    package init(variables: [UInt8]? = nil, origin: BackupOrigin? = nil, testOf: UUID? = nil) {
-        (self.variables, self.origin, self.testOf) = (variables, origin, testOf)
-    }
-}
 
 /// A machine that is made of a backup.
 extension MachineMaker {
@@ -47,17 +32,17 @@ extension MachineMaker {
                     if isStaging { definition.tags = nil }
                     // A live restore needs a running guest.
                     definition.isTemplate = isLazy ? nil : known.isTemplate
-                    var parts = BackupParts(variables: try await open.variables())
+                    let variables = try await open.variables()
+                    var origin: BackupOrigin?
                     if isLazy, !definition.disks.isEmpty {
                         for index in definition.disks.indices { definition.disks[index].isThin = true }
-                        parts.origin = BackupOrigin(repository: found.repository.location, id: found.backup.id)
+                        origin = BackupOrigin(repository: found.repository.location, id: found.backup.id)
                     }
                     try await self.checkIsNew(definition)
                     self.recordEvent(name, "\(name) is being restored from backup \(found.kept.summary).", .information)
-                    return try await self.make(
-                        CreateMachineRequest(definition: definition, volume: volume),
-                        from: open.disks(of: definition).mapValues(DiskSource.backup),
-                        nil, parts, progress)
+                    let disks = try await open.disks(of: definition).mapValues { DiskSource.backup($0, thinByteCount: $0.thinByteCount) }
+                    let request = CreateMachineRequest(definition: definition, volume: volume)
+                    return try await self.execute(.backup(disks, variables: variables, origin: origin), request, progress)
                 }
             } catch { throw self.translate(error, while: "Restoring \(name)") }
         }

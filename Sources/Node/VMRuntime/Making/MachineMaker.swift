@@ -35,7 +35,21 @@ package actor MachineMaker: MachinePart {
             throw self.error(.invalid, "\(error)")
         }
         return try await begin(name, request.definition.id) { (progress) async throws(APIError) in
-            try await self.make(request, images, progress)
+            guard let source = request.copyOf else {
+                // The checks precede the unpacking of images, which can take minutes.
+                try await self.check(request.definition)
+                let sources = try await self.open(images, request.originals ?? [:], progress)
+                return try await self.execute(sources.isEmpty ? .blank : .images(sources), request, progress)
+            }
+            return try await self.clone(source, request, progress)
+        }
+    }
+
+    /// Creates a VM from a plan whose sources are open, and waits until it exists.
+    package func create(_ request: CreateMachineRequest, from plan: CreationPlan) async throws(APIError) {
+        try await checkIsNew(request.definition)
+        _ = try await begin(request.definition.name, request.definition.id) { (progress) async throws(APIError) in
+            try await self.execute(plan, request, progress)
         }
     }
 
@@ -66,74 +80,58 @@ package actor MachineMaker: MachinePart {
         return true
     }
 
-    private func make(
-        _ request: CreateMachineRequest, _ images: [String: String], _ progress: DiskProgress
-    ) async throws(APIError) -> VMStatus {
-        guard let source = request.copyOf else { return try await make(request, images, nil, progress) }
-        guard let original = roster[source] else { throw error(.notFound, "VM \(source) is no longer on \(node).") }
-        // Until all of it is copied it stays as it is.
-        return try await CloneSource.whileCopied(original) { (machine) async throws(APIError) in
-            try await self.make(request, images, (original, machine), progress)
+    private func check(_ definition: VMDefinition) async throws(APIError) {
+        try await checkIsNew(definition)
+        try await checkTrunks(of: definition)
+    }
+
+    private func clone(_ source: VMName, _ request: CreateMachineRequest, _ progress: DiskProgress) async throws(APIError) -> VMStatus {
+        guard let controller = roster[source] else { throw error(.notFound, "VM \(source) is no longer on \(node).") }
+        return try await CloneSource.whileCopied(controller) { (original) async throws(APIError) in
+            try await self.check(request.definition)
+            let disks = try await self.disks(of: original, for: request.definition)
+            return try await self.execute(.clone(disks, of: original, controller: controller), request, progress)
         }
     }
 
-    /// - Parameters:
-    ///   - images: What its disks begin with, by disk.
-    ///   - original: The machine that it is a copy of.
-    private func make(
-        _ request: CreateMachineRequest, _ images: [String: String], _ original: (controller: any VMHandle, machine: VirtualMachine)?,
-        _ progress: DiskProgress
-    ) async throws(APIError) -> VMStatus {
-        // Before images are unpacked.
-        try await checkIsNew(request.definition)
-        try await checkTrunks(of: request.definition)
-        let sources =
-            if let original { try await disks(of: original.machine, for: request.definition) } else {
-                try await open(images, request.originals ?? [:], progress)
-            }
-        return try await make(request, from: sources, original, nil, progress)
-    }
-
-    /// - Parameters:
-    ///   - sources: What its disks begin with, by disk.
-    ///   - original: The machine that it is a copy of.
-    ///   - parts: Of the backup that it is made of.
-    ///   - importID: The import that fills the disks afterward, and completes the VM.
-    package func make(
-        _ request: CreateMachineRequest, from sources: [String: DiskSource],
-        _ original: (controller: any VMHandle, machine: VirtualMachine)?, _ parts: BackupParts?, _ progress: DiskProgress,
-        importID: UUID? = nil
-    ) async throws(APIError) -> VMStatus {
-        try requireCluster(forHardwareOf: await withKnownFilters(request.definition))
-        let complete = try await addingDrivers(
-            to: try await choosingProcessor(await withKnownFilters(request.definition)), hasSystem: !sources.isEmpty || importID != nil)
-        var definition = try MachineImages.fit(complete, to: sources.mapValues(\.byteCount), on: node)
-        definition.hotAdded = nil
-        if definition.isTemplate == false { definition.isTemplate = nil }
-        try await choosePCILayout(of: &definition, copying: parts == nil ? original?.machine.definition : request.definition)
-        // A copy has the variables of its original.
-        if definition.hasSecureBoot, parts?.variables == nil {
-            if let original, !request.definition.requestsSecureBoot(after: original.machine.definition) {
-                definition.secureBootKeys = original.machine.definition.secureBootKeys
-            } else {
-                definition.secureBootKeys = await newestKeys
-            }
-        }
-        let thinRoom = try await self.thinRoom(for: definition, sources)
+    /// Completes the definition, allocates the VM and fills its disks. It runs in the job of ``begin(_:_:_:)``.
+    func execute(_ plan: CreationPlan, _ request: CreateMachineRequest, _ progress: DiskProgress) async throws(APIError) -> VMStatus {
+        let definition = try await definition(for: request.definition, plan)
+        let thinRoom = try await thinAllocations(for: definition, plan.sources)
         var allocation = AllocationRequest(definition: definition, volume: request.volume, owner: node, thinRoom: thinRoom)
         allocation.requiresUniqueIPAddresses = request.requiresUniqueIPAddresses
         var machine = try await allocator.allocate(allocation)
         // The configuration has it in the step in which the machine becomes complete.
-        machine.origin = parts?.origin
-        return try await self.complete(machine, progress, awaitsPlacement: request.startsOnBestNode, importID: importID) {
+        machine.origin = plan.origin
+        return try await complete(machine, progress, awaitsPlacement: request.startsOnBestNode, importID: plan.importID) {
             [machine] () async throws in
-            if let replica = parts?.testOf {
-                let command = ClusterCommand.changeReplication(
-                    vm: machine.definition.id, change: .createTest(original: replica, rehearsal: parts?.rehearsal))
-                try await self.registry.settle(command, requestedBy: nil) { $0.machines[machine.name]?.replication?.role == .test }
+            if case .testCopy(_, _, let replica, let rehearsal) = plan {
+                let change = ReplicationChange.createTest(original: replica, rehearsal: rehearsal)
+                try await self.registry.settle(.changeReplication(vm: machine.definition.id, change: change), requestedBy: nil) {
+                    $0.machines[machine.name]?.replication?.role == .test
+                }
             }
-            try await self.fill(machine, machine.origin == nil ? sources : [:], original, parts?.variables, progress)
+            try await self.fill(machine, from: plan, progress)
         }
+    }
+
+    /// Adds the settings that the request leaves to the cluster.
+    private func definition(for requested: VMDefinition, _ plan: CreationPlan) async throws(APIError) -> VMDefinition {
+        var definition = await withKnownFilters(requested)
+        try requireCluster(forHardwareOf: definition)
+        definition = try await addingDrivers(to: choosingProcessor(definition), hasSystem: !plan.sources.isEmpty || plan.importID != nil)
+        definition = try MachineImages.fit(definition, to: plan.sources.mapValues(\.byteCount), on: node)
+        definition.hotAdded = nil
+        if definition.isTemplate == false { definition.isTemplate = nil }
+        try await choosePCILayout(of: &definition, copying: plan.previousDefinition(of: requested))
+        guard definition.hasSecureBoot, plan.variables == nil else { return definition }
+        // A clone has the variables of its original.
+        if let original = plan.original?.definition, !requested.requestsSecureBoot(after: original) {
+            definition.secureBootKeys = original.secureBootKeys
+        } else {
+            definition.secureBootKeys = await newestKeys
+        }
+        return definition
     }
 
     /// Adds an allocated VM to this node, fills its disks, and marks it as complete.
@@ -148,14 +146,20 @@ package actor MachineMaker: MachinePart {
     }
 
     /// How much each thin disk needs, by name; nil where there are none.
-    private func thinRoom(for definition: VMDefinition, _ sources: [String: DiskSource]) async throws(APIError) -> [String: UInt64]? {
+    private func thinAllocations(for definition: VMDefinition, _ sources: [String: DiskSource]) async throws(APIError) -> [String: UInt64]?
+    {
         let thin = definition.disks.filter { $0.isThin == true }
         guard !thin.isEmpty else { return nil }
         try registry.requireReplication(
             or: error(.invalid, "Thin disks are not supported with a fixed list of nodes, because disks cannot grow. Omit thin."))
         var room: [String: UInt64] = [:]
         for disk in thin {
-            do { room[disk.name] = try await sources[disk.name]?.thinRoom(for: disk) } catch {
+            if case .disk(let original)? = sources[disk.name], let image = original.thinImage {
+                // The allocation of the original already includes a reserve.
+                room[disk.name] = max(image.room.byteCount, ThinRoom.first(for: disk.byteCount))
+                continue
+            }
+            do { room[disk.name] = try await ThinRoom.first(for: disk.byteCount, used: sources[disk.name]?.thinByteCount() ?? 0) } catch {
                 throw translate(error, while: "Calculating the space that \(definition.name) needs")
             }
         }
@@ -195,7 +199,8 @@ package actor MachineMaker: MachinePart {
                             image, checksum: try originals[disk]?.fileChecksum(on: node), unpackingIn: configuration.directories.state
                         ) { progress.note(unpacked: $0) })
                 } else {
-                    source = .stored(try await storedImage(named: image))
+                    let bytes = try await storedImage(named: image)
+                    source = .raw(bytes, thinByteCount: bytes.byteCount)
                 }
             } catch { throw error as? APIError ?? self.error(.invalid, "\(error)") }
             try originals[disk]?.check(source.byteCount, of: image, for: disk, on: node)
@@ -209,68 +214,51 @@ package actor MachineMaker: MachinePart {
         for disk in machine.definition.disks where definition.disks.contains(where: { $0.name == disk.name }) {
             do {
                 let source = try await storage.open(disk, of: machine)
-                sources[disk.name] = machine.definition.isTemplate == true ? .template(source) : .disk(source)
+                // The snapshots of a template can hold the identity and the secrets that were removed from the guest.
+                sources[disk.name] = machine.definition.isTemplate == true ? .content(of: source) : .disk(source)
             } catch { throw translate(error, while: "Copying \(machine.name)") }
         }
         return sources
     }
 
-    /// Zeros everywhere, then what the machine begins with.
-    ///
-    /// - Parameter kept: The UEFI variables of its backup.
-    package func fill(
-        _ machine: VirtualMachine, _ sources: [String: DiskSource], _ original: (controller: any VMHandle, machine: VirtualMachine)?,
-        _ kept: [UInt8]?, _ progress: DiskProgress
-    ) async throws {
-        // Of a thin disk nothing is read that was not written.
-        let thin = machine.definition.disks.filter { $0.isThin == true }
-        let extents =
-            machine.definition.disks.filter { $0.isThin != true && sources[$0.name]?.overwritesDisk != true }.compactMap {
-                machine.extents[$0.name]
+    /// Creates the disks and the UEFI variables of an allocated VM, and writes their content.
+    package func fill(_ machine: VirtualMachine, from plan: CreationPlan, _ progress: DiskProgress) async throws {
+        var sources = plan.origin == nil ? plan.sources : [:]
+        let created = machine.definition.disks.filter { $0.isThin == true || sources[$0.name]?.overwritesDisk != true }
+        let zeroedBytes = created.filter { $0.isThin != true }.reduce(0) { $0 + machine.room(of: $1.name) }
+        progress.begin(total: sources.values.reduce(zeroedBytes) { $0 + $1.byteCount })
+        for var disk in created {
+            // QEMU copies only between images of the same size. A larger clone grows at its first start.
+            if let copied = plan.original?.definition.disks.first(where: { $0.name == disk.name }) { disk.byteCount = copied.byteCount }
+            try await storage.open(disk, of: machine).create(temporaryDirectory: configuration.directories.state) {
+                progress.advance(to: $0)
             }
-            + (machine.firmwareVariables.map { [$0] } ?? [])
-        progress.begin(total: extents.reduce(0) { $0 + $1.byteCount } + sources.values.reduce(0) { $0 + $1.byteCount })
-        for extent in extents {
-            try await storage.clear(extent) { progress.advance(to: $0) }
-            progress.endStep(of: extent.byteCount)
+            if disk.isThin != true { progress.endStep(of: machine.room(of: disk.name)) }
         }
-        for disk in thin {
-            let image = ThinImage(in: try await storage.bytes(of: machine.extents(of: disk.name)))
-            // One that is larger than what is copied grows at its first start.
-            let copied = original?.machine.definition.disks.first { $0.name == disk.name }?.byteCount
-            try await image.make(byteCount: copied ?? disk.byteCount, in: configuration.directories.state)
-        }
-        var sources = sources
-        if let original, try await CloneSource.copyRunning(original.controller, to: machine, progress) {
-            for disk in original.machine.definition.disks { sources[disk.name] = nil }
-        }
-        for (disk, source) in sources.sorted(by: { $0.key < $1.key }) {
-            guard let extent = machine.extents[disk] else { continue }
-            let bytes = try await storage.bytes(of: [extent])
-            let note = { @Sendable (fraction: Double) in progress.advance(to: UInt64(fraction * Double(source.byteCount))) }
-            if thin.contains(where: { $0.name == disk }) {
-                try await source.write(to: ThinImage(in: bytes), progress: note)
-            } else {
-                try await source.write(to: bytes, progress: note)
-            }
+        if let variables = machine.firmwareVariables { try await storage.clear(variables) { _ in } }
+        if case .clone(_, _, let controller) = plan, try await CloneSource.copyRunning(controller, to: machine, progress) { sources = [:] }
+        for disk in machine.definition.disks {
+            guard let source = sources[disk.name] else { continue }
+            try await storage.open(disk, of: machine).fill(from: source) { progress.advance(to: UInt64($0 * Double(source.byteCount))) }
             progress.endStep(of: source.byteCount)
         }
-        guard let variables = machine.firmwareVariables else { return }
-        if let theirs = original?.machine.firmwareVariables, original?.machine.definition.isTemplate == true {
+        if let variables = machine.firmwareVariables { try await fill(variables, of: machine.definition, from: plan) }
+    }
+
+    private func fill(_ variables: Extent, of definition: VMDefinition, from plan: CreationPlan) async throws {
+        let bytes = try await storage.bytes(of: [variables])
+        if let theirs = plan.original?.firmwareVariables, plan.original?.definition.isTemplate == true {
             // The TPM state follows the variables. It stays empty, so that each VM generates its own keys.
-            let bytes = try await storage.bytes(of: [variables])
             try await bytes.write(storage.bytes(of: [theirs]).read(at: 0, count: Int(MachineTPM.stateOffset)), at: 0)
-            try await bytes.synchronize()
-        } else if let theirs = original?.machine.firmwareVariables {
-            try await storage.bytes(of: [variables]).copy(storage.bytes(of: [theirs]), isBlank: true)
-        } else if let kept {
-            let bytes = try await storage.bytes(of: [variables])
+        } else if let theirs = plan.original?.firmwareVariables {
+            try await bytes.copy(storage.bytes(of: [theirs]), isBlank: true)
+        } else if let kept = plan.variables {
             try await bytes.write(Array(kept.prefix(Int(bytes.byteCount))), at: 0)
-            try await bytes.synchronize()
         } else {
-            try await writeFirmwareVariables(to: variables, of: machine.definition)
+            try await writeFirmwareVariables(to: variables, of: definition)
         }
-        if let original, let change = await secureBootChange(from: original.machine.definition, to: machine.definition) {
+        try await bytes.synchronize()
+        if let original = plan.original, let change = await secureBootChange(from: original.definition, to: definition) {
             try await apply(change, toVariablesIn: variables)
         }
     }

@@ -79,21 +79,15 @@ enum DiskConversion {
             throw vm.error(.failed, "Failed to allocate space for disk \(disk.name) of \(vm.name).")
         }
         try vm.update { $0.machine = machine }
-        let target = try await vm.storage.bytes(of: move.extents)
-        if wasThin {
-            try await target.zero(at: 0, count: target.byteCount) { progress.advance(to: $0) }
-            progress.endStep(of: disk.byteCount)
-            try await source.write(to: target) { progress.advance(to: UInt64($0 * Double(disk.byteCount))) }
-        } else {
-            progress.endStep(of: disk.byteCount)
-            try await ThinImage(in: target).make(byteCount: disk.byteCount, in: vm.configuration.directories.state)
-            try await source.write(to: ThinImage(in: target)) { progress.advance(to: UInt64($0 * Double(disk.byteCount))) }
-        }
+        var new = disk
+        new.isThin = wasThin ? nil : true
+        let target = try await vm.storage.open(new, in: move.extents)
+        try await target.create(temporaryDirectory: vm.configuration.directories.state) { progress.advance(to: $0) }
+        progress.endStep(of: disk.byteCount)
+        try await target.fill(from: .content(of: source)) { progress.advance(to: UInt64($0 * Double(disk.byteCount))) }
         progress.endStep(of: disk.byteCount)
         var converted = machine.completing([disk.name])
-        for index in converted.definition.disks.indices where converted.definition.disks[index].name == disk.name {
-            converted.definition.disks[index].isThin = wasThin ? nil : true
-        }
+        converted.definition.disks = converted.definition.disks.map { $0.name == disk.name ? new : $0 }
         await vm.tools.departures.pausePoint.wait(at: "disk-copied")
         try Task.checkCancellation()
         try await vm.commit(converted, completing: isLast ? Endpoints.convertDisks.description : nil)

@@ -165,7 +165,7 @@ enum DiskMove {
         }
         var sizes: [String: UInt64] = [:]
         for disk in machine.definition.disks where disk.isThin == true && disks.contains(disk.name) {
-            let image = ThinImage(in: try await vm.storage.bytes(of: machine.extents(of: disk.name)))
+            let image = try await vm.storage.openImage(of: disk.name, in: machine)
             guard try await image.snapshots().isEmpty else {
                 throw vm.error(.refused, "Disk \(disk.name) of \(machine.name) has snapshots, which would be lost. Delete them first.")
             }
@@ -181,10 +181,10 @@ enum DiskMove {
         for disk in disks.sorted() {
             guard let move = machine.moves?[disk] else { continue }
             let source = try await vm.storage.bytes(of: machine.extents(of: disk))
-            if compacting.contains(disk), let byteCount = machine.definition.disks.first(where: { $0.name == disk })?.byteCount {
-                let target = ThinImage(in: try await vm.storage.bytes(of: move.extents))
-                try await target.make(byteCount: byteCount, in: vm.configuration.directories.state)
-                try await ThinImage(in: source).write(to: target) { progress.advance(to: $0) }
+            if compacting.contains(disk), let thin = machine.definition.disks.first(where: { $0.name == disk }) {
+                let (target, total) = (try await vm.storage.open(thin, in: move.extents), Double(source.byteCount))
+                try await target.create(temporaryDirectory: vm.configuration.directories.state)
+                try await target.fill(from: .content(of: vm.storage.open(thin, of: machine))) { progress.advance(to: UInt64($0 * total)) }
                 progress.endStep(of: source.byteCount)
                 continue
             }

@@ -189,15 +189,12 @@ package enum Reconfiguration {
             let old = machine.storedDisk(disk.name)
             let start = old?.byteCount ?? 0
             guard disk.byteCount > start else { continue }
-            let bytes = try await vm.storage.bytes(of: larger.extents(of: disk.name))
-            if disk.isThin == true {
+            if disk.isThin != true {
+                unzeroed.append((try await vm.storage.bytes(of: larger.extents(of: disk.name)), start))
+            } else if old == nil {
                 // An existing thin disk is resized when QEMU has opened it.
-                if old == nil {
-                    try await ThinImage(in: bytes).make(byteCount: disk.byteCount, in: vm.configuration.directories.state)
-                }
-                continue
+                try await vm.storage.open(disk, of: larger).create(temporaryDirectory: vm.configuration.directories.state)
             }
-            unzeroed.append((bytes, start))
         }
         if needsVariables, let variables = larger.firmwareVariables {
             let bytes = try await vm.storage.bytes(of: [variables])

@@ -35,7 +35,7 @@ package enum Snapshots {
         var pause = Duration.zero
         do {
             for disk in machine.definition.disks where disk.isThin == true && vm.local != nil {
-                let image = try await image(vm, of: disk.name, machine)
+                let image = try await vm.storage.openImage(of: disk.name, in: machine)
                 pause += try await machine.snapshotCost(of: disk).pause(tables: image.tableCount(), latency: image.tableLatency())
             }
         } catch { throw vm.translate(error, while: "Estimating the snapshot pause of \(vm.name)") }
@@ -122,7 +122,7 @@ package enum Snapshots {
     private static func take(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws {
         if let local = vm.local { return try await local.takeSnapshot(snapshot.rawValue) }
         let machine = vm.stored.machine
-        for disk in machine.definition.disks { try await image(vm, of: disk.name, machine).takeSnapshot(snapshot.rawValue) }
+        for disk in machine.definition.disks { try await vm.storage.openImage(of: disk.name, in: machine).takeSnapshot(snapshot.rawValue) }
     }
 
     static func delete(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws(APIError) {
@@ -221,7 +221,7 @@ package enum Snapshots {
         }
         // Others came later, or were taken out: nothing of them is lost.
         for disk in machine.definition.disks where kept.disks?.contains(disk.name) == true {
-            try await image(vm, of: disk.name, machine).revert(to: snapshot.rawValue)
+            try await vm.storage.openImage(of: disk.name, in: machine).revert(to: snapshot.rawValue)
             await vm.tools.departures.pausePoint.wait(at: "disk-reverted")
         }
         machine.reverting = nil
@@ -258,7 +258,9 @@ package enum Snapshots {
     private static func pieces(_ vm: isolated some VMHandle) async throws -> [SnapshotPiece] {
         var found = try await vm.local?.snapshots() ?? [:]
         let machine = vm.stored.machine
-        for disk in try await restingDisks(vm, of: machine, vm.local) { found[disk] = try await image(vm, of: disk, machine).snapshots() }
+        for disk in try await restingDisks(vm, of: machine, vm.local) {
+            found[disk] = try await vm.storage.openImage(of: disk, in: machine).snapshots()
+        }
         return found.flatMap { disk, snapshots in
             snapshots.compactMap { snapshot in
                 (try? SnapshotName(snapshot.name)).map { SnapshotPiece(disk: disk, snapshot: $0, takenAt: snapshot.takenAt) }
@@ -272,7 +274,7 @@ package enum Snapshots {
         if let local = vm.local { try await toItsEnd { try await local.deleteSnapshot(snapshot.rawValue) } }
         let machine = vm.stored.machine
         for disk in try await restingDisks(vm, of: machine, vm.local) {
-            try await image(vm, of: disk, machine).deleteSnapshot(snapshot.rawValue)
+            try await vm.storage.openImage(of: disk, in: machine).deleteSnapshot(snapshot.rawValue)
         }
     }
 
@@ -294,10 +296,6 @@ package enum Snapshots {
             .refused,
             "The guest of \(vm.name) still uses a disk that was removed. Unmount the disk in the guest and try again, or stop the VM first."
         )
-    }
-
-    private static func image(_ vm: isolated some VMHandle, of disk: String, _ machine: VirtualMachine) async throws -> ThinImage {
-        ThinImage(in: try await vm.storage.bytes(of: machine.extents(of: disk)))
     }
 
     /// A disk that has all it could need without snapshots gets more: what its guest changes is written beside what the snapshot keeps.

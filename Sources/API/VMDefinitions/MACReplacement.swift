@@ -1,6 +1,5 @@
-import ClusterModel
+package import ClusterModel
 import Foundation
-import VMDefinitions
 
 /// New MAC addresses for the adapters of a definition whose address another VM has, by adapter name; nil if there is no conflict.
 package func replacementMACAddresses(for definition: VMDefinition, among machines: [VirtualMachine]) -> [String: MACAddress]? {
