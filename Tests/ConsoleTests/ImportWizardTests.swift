@@ -43,6 +43,7 @@ struct ImportWizardTests {
             try await browser.give(file: "\(directory)/1.ova\n\(directory)/2.ova", to: "Files")
             try await browser.click(.button, "Upload")
             try await browser.choose("br0", from: "VM Network")
+            try await browser.click(.checkbox, "Thin disks")
             try await checkAccessibility(of: "import settings", browser)
             try await browser.click(.button, "Next")
             try await browser.see("2.ova also gets the name appliance.")
@@ -56,7 +57,9 @@ struct ImportWizardTests {
             let expected: [(String, UInt8, AdapterModel)] = [("renamed", 1, .e1000e), ("appliance", 2, .vmxnet3)]
             for (name, pattern, model) in expected {
                 try await wait(for: name, toBe: "Completed", browser)
-                let adapter = try await verifyDisk(of: name, startsWith: pattern, stage).interfaces[0]
+                let definition = try await verifyDisk(of: name, startsWith: pattern, stage)
+                let adapter = definition.interfaces[0]
+                #expect(definition.disks[0].isThin == true)
                 #expect(adapter.bridge == "br0")
                 #expect(adapter.effectiveModel == model)
                 try await browser.click(.checkbox, name)
@@ -138,9 +141,11 @@ struct ImportWizardTests {
 
     private func verifyDisk(of name: String, startsWith pattern: UInt8, _ stage: ConsoleStage) async throws -> VMDefinition {
         let machine = try await stage.client("n1").machine(VMName(unchecked: name)).machine
-        let extents = machine.extents(of: machine.definition.disks[0].name)
-        let block = try await LabVolumes(stage.lab).read(extents, limit: 4_096)
-        #expect(block == Data(repeating: pattern, count: 4_096))
+        let image = try await LabImage.disk(machine.definition.disks[0].name, of: machine.name, in: stage.lab)
+        let file = NSTemporaryDirectory() + "block-\(UUID().uuidString)"
+        defer { unlink(file) }
+        try await image.copyFirstBlock(to: file)
+        #expect(try Data(contentsOf: URL(filePath: file)) == Data(repeating: pattern, count: 4_096))
         return machine.definition
     }
 

@@ -27,9 +27,9 @@ struct ImportCommandTests {
             for text in ["name: web-1\n", "memory: 1 GiB\n", "bridge: br7\n", "--image vda=\(server.folder)/web.qcow2"] {
                 #expect(dry.output.contains(text), "\(dry.output)")
             }
-            let options = ["--dry-run", "--disk-bus", "SATA", "--adapter-model", "e1000e"]
+            let options = ["--dry-run", "--disk-bus", "SATA", "--adapter-model", "e1000e", "--thin"]
             let emulated = await CommandRun.apus(["vm", "import", file] + options, socket: server.socketPath)
-            for text in ["# Disk vda uses sata, as requested.", "bus: sata", "model: e1000e"] {
+            for text in ["# Disk vda uses sata, as requested.", "bus: sata", "model: e1000e", "thin: true"] {
                 #expect(emulated.output.contains(text), "\(emulated.errors)")
             }
             // What it prints is a definition that can be used.

@@ -49,15 +49,19 @@ final class ImporterTests: Sendable {
         }
     }
 
-    @Test("A damaged file does not hide other records, and a locked source keeps its record")
-    func records() async throws {
-        let request = try request()
+    @Test("A damaged file does not hide other records, and a locked source keeps its record", arguments: [false, true])
+    func records(isThin: Bool) async throws {
+        var request = try request()
+        request.isThin = isThin
         var record = ImportRecord(
             request: request, creation: try await planner.plan(request).creation, life: ImportLife(.warm), user: "anna")
         (record.life.phase, record.life.mayBeLocked, record.endedAt) = (.completed, true, Date())
         try store.save(record)
         try Data("{".utf8).write(to: URL(filePath: store.directory + "/damaged.json"))
         #expect(try store.load(logger: Logger(label: "test")) == [record])
+        #expect(record.creation.definition.disks.map(\.isThin) == [isThin ? true : nil])
+        let isReadByOlderVersions = FileManager.default.fileExists(atPath: "\(store.directory)/\(record.id).json")
+        #expect(isReadByOlderVersions == !isThin)
         #expect(!record.isExpired(at: .distantFuture))
         record.life.phase = .rolledBack
         #expect(record.isExpired(at: .distantFuture))

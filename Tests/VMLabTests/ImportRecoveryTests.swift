@@ -18,12 +18,7 @@ struct ImportRecoveryTests {
             for command in ["start web", "clone web copy", "set web vcpus=2"] {
                 try await shell.refuse("apus vm \(command)", with: "import")
             }
-            let node = shell.lab.nodes[0]
-            let processes = Set(node.member.processes(named: "apusd"))
-            node.signal(SIGKILL, processesNamed: "apusd")
-            try await host.run("guest-io web 0 'write -P 7 1M 4k'")
-            try #require(await eventually(within: 30) { processes.isDisjoint(with: node.member.processes(named: "apusd")) })
-            try await node.waitForService(seconds: 90)
+            try await crashService(shell) { try await host.run("guest-io web 0 'write -P 7 1M 4k'") }
             try #require(await eventually(within: 120) { try await status(shell).syncedAt != nil })
 
             try await shell.refuse("apus import cutover web --yes --timeout 1", with: "The cutover failed.")
@@ -67,10 +62,35 @@ struct ImportRecoveryTests {
         }
     }
 
+    @Test("thin disks grow after a full volume and a service crash, and support snapshots", .timeLimit(.minutes(15)))
+    func thin() async throws {
+        try await withReadyImport(size: "1G", options: "--thin") { shell, host in
+            // The disk has 256 MiB. The filler leaves less than one step of its growth.
+            let free = try #require(try await shell.client.disks().compactMap(\.freeByteCount).max()) >> 20
+            try await shell.run("echo '{name: filler, memory: 64MiB, disks: [{name: a, size: \(free - 16)MiB}]}' | apus vm create -")
+            try await host.run("guest-io web 0 'write -P 5 64M 250M'")
+            let isFull = try await eventually(within: 300, every: 500) { try await status(shell).problem?.contains("cannot grow") == true }
+            try #require(isFull)
+            try await crashService(shell) { try await host.run("guest-io web 0 'write -z 2M 1028k'; guest-io web 0 'write -P 0 5124k 2M'") }
+            try await shell.run("apus vm delete filler --yes --purge")
+            try #require(await eventually(within: 300, every: 500) { try await status(shell).syncedAt != nil })
+            try await shell.run("apus import cutover web --yes --timeout 1 --force --no-start")
+            try await shell.run("qemu-img convert -O vhdx \(host.directory)/a.raw file.vhdx")
+            try await shell.run("apus vm import $PWD/file.vhdx --memory 64MiB --firmware bios --thin --yes")
+            for name in ["web", "file"] {
+                let machine = try await shell.client.machine(VMName(name)).machine
+                let disk = try #require(machine.definition.disks.first)
+                #expect(disk.isThin == true && machine.room(of: disk.name) < disk.byteCount)
+                try await shell.run("apus vm snapshot create \(name) first")
+                let copy = try await LabImage.disk(disk.name, of: machine.name, in: shell.lab)
+                #expect(try await copy.difference(from: LabImage(host.directory + "/a.raw")) == nil)
+            }
+        }
+    }
+
     @Test("an old cutover request expires at a service restart, and can be repeated", .timeLimit(.minutes(10)))
     func expiry() async throws {
         try await withReadyImport { shell, host in
-            let node = shell.lab.nodes[0]
             // The cut link holds the first cutover before the lock. The second one locks the source and waits for its shutdown.
             for isLocked in [false, true] {
                 if !isLocked { try await host.cutLink() }
@@ -78,12 +98,8 @@ struct ImportRecoveryTests {
                 if isLocked {
                     try await host.run("until virsh dumpxml --inactive web | grep -q this-vm-was-moved-to-apus; do sleep 0.5; done")
                 }
-                let processes = Set(node.member.processes(named: "apusd"))
                 try await shell.run(#"sed -i -E 's/("cutoverRequestedAt":)[0-9.]+/\10/' /var/lib/apus/imports/*.json"#)
-                node.signal(SIGKILL, processesNamed: "apusd")
-                if !isLocked { try await host.restoreLink() }
-                try #require(await eventually(within: 30) { processes.isDisjoint(with: node.member.processes(named: "apusd")) })
-                try await node.waitForService(seconds: 90)
+                try await crashService(shell) { if !isLocked { try await host.restoreLink() } }
                 try #require(await eventually(within: 120, every: 500) { try await status(shell).phase == .ready })
                 let problem = try await status(shell).problem ?? ""
                 #expect(problem.contains("The request expired"))
@@ -116,20 +132,33 @@ struct ImportRecoveryTests {
 
     private func status(_ shell: ShellLab) async throws -> ImportStatus { try await shell.client.call(Endpoints.importStatus, "web") }
 
+    /// Kills the service of the first node, runs `action`, and waits for the new service.
+    private func crashService(_ shell: ShellLab, then action: () async throws -> Void) async throws {
+        let node = shell.lab.nodes[0]
+        let processes = Set(node.member.processes(named: "apusd"))
+        node.signal(SIGKILL, processesNamed: "apusd")
+        try await action()
+        try #require(await eventually(within: 30) { processes.isDisjoint(with: node.member.processes(named: "apusd")) })
+        try await node.waitForService(seconds: 90)
+    }
+
     /// Runs `body` when the first node has made the first copy of the VM `web`.
-    private func withReadyImport(_ body: (ShellLab, LabSourceHost) async throws -> Void) async throws {
+    private func withReadyImport(
+        size: String = "16M", options: String = "", _ body: (ShellLab, LabSourceHost) async throws -> Void
+    ) async throws {
         let directory = "/var/tmp/apus-import-\(UUID().uuidString.prefix(8))"
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: directory) }
         try await ShellLab.with(in: directory) { shell in
             try await LabSourceHost.with(in: shell.lab) { host in
-                try await host.run("truncate -s 1M a.raw; head -c 15M /dev/urandom >>a.raw; define-vm web a.raw; virsh start web --paused")
+                try await host.run("truncate -s 1M a.raw; head -c 15M /dev/urandom >>a.raw; truncate -s \(size) a.raw")
+                try await host.run("define-vm web a.raw; virsh start web --paused")
                 let fingerprint = try await host.fingerprint()
                 try await shell.refuse("apus import host \(host.address)", with: fingerprint)
                 try await shell.refuse("apus import host \(host.address) --host-key \(fingerprint)", with: "authorized_keys")
                 try await host.connect(to: shell.lab)
                 try await shell.refuse("apus vm import \(host.address)/web --yes", with: "--warm")
-                try await shell.run("apus vm import \(host.address)/web --warm --yes")
+                try await shell.run("apus vm import \(host.address)/web --warm --yes \(options)")
                 try await body(shell, host)
             }
         }

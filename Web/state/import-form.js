@@ -12,6 +12,7 @@
  * @property {Set<string>} selected the addresses of the selected VMs on the host
  * @property {boolean} isWarm
  * @property {string} volume
+ * @property {boolean} isThin
  * @property {Map<string, string>} bridges the destination of each source network
  * @property {Map<string, ImportOverrides>} overrides by the address of the source
  */
@@ -23,7 +24,7 @@
 
 /** @type {ImportForm} */
 export const emptyImportForm = {
-  kind: 'ova', files: [], host: '', selected: new Set(), isWarm: true, volume: '', bridges: new Map(), overrides: new Map(),
+  kind: 'ova', files: [], host: '', selected: new Set(), isWarm: true, volume: '', isThin: false, bridges: new Map(), overrides: new Map(),
 }
 
 /**
@@ -34,7 +35,7 @@ export const emptyImportForm = {
 export function importRequest(form, source) {
   const { name, memoryGiB, firmware, secureBoot, tpm, diskBus, adapterModel } = form.overrides.get(source) ?? {}
   return {
-    source, isWarm: form.kind === 'host' && form.isWarm, volume: form.volume || undefined,
+    source, isWarm: form.kind === 'host' && form.isWarm, volume: form.volume || undefined, isThin: form.isThin || undefined,
     bridges: Object.fromEntries([...form.bridges].filter(([, bridge]) => bridge)),
     name: name || undefined, memoryMiB: memoryGiB ? Math.round(Number(memoryGiB) * 1024) : undefined,
     firmware: firmware || undefined, diskBus: diskBus || undefined, adapterModel: adapterModel || undefined,

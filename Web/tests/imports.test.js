@@ -19,6 +19,7 @@ test('A request has the settings of its own VM and no empty values', () => {
   assert.deepEqual(sent('/a'), { source: '/a', isWarm: false, bridges: { LAN: 'network:office' }, name: 'web', memoryMiB: 1536 })
   assert.deepEqual(sent('/b'), { source: '/b', isWarm: false, bridges: { LAN: 'network:office' } })
   assert.equal(importRequest({ ...form, kind: 'host' }, 'ssh://host/a').isWarm, true)
+  assert.equal(importRequest({ ...form, isThin: true }, '/a').isThin, true)
 })
 
 test('Only networks with the same name are mapped automatically', () => {

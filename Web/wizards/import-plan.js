@@ -28,7 +28,8 @@ function Summary({ preview: { definition, networks, hardware } }) {
   return h('dl.facts',
     h('dt', 'Name'), h('dd', name),
     h('dt', 'Hardware'), h('dd', `${counted(vcpus, 'vCPU')}, ${mebibytes(memoryMiB)}, ${firmwareOf(definition)}`),
-    h('dt', 'Disks'), h('dd', listed(disks.map(disk => `${disk.name} (${disk.byteCount ? bytes(disk.byteCount) : 'size of its image'})`)) || 'None'),
+    h('dt', 'Disks'), h('dd', listed(disks.map(({ name, byteCount, isThin }) =>
+      `${name} (${byteCount ? bytes(byteCount) : 'size of its image'}${isThin ? ', thin' : ''})`)) || 'None'),
     h('dt', 'Networks'), h('dd', listed(networks.map(({ name, bridge }) => `${name || 'Unnamed network'} to ${linkLabel(bridge)}`)) || 'None'),
     hardware.length > 0 && together(h('dt', 'Devices'), h('dd', hardware.map((reason, index) => h('p', { key: index }, inImportWizard(reason))))))
 }

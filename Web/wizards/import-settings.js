@@ -1,5 +1,5 @@
 import { h, together } from '../parts/element.js'
-import { ChoiceField, TextField } from '../parts/fields.js'
+import { CheckField, ChoiceField, TextField } from '../parts/fields.js'
 import { linkLabel } from '../state/adapters.js'
 import { sourceNetworks } from '../state/import-form.js'
 import { useCluster } from '../state/store.js'
@@ -13,7 +13,7 @@ import { Problem } from './wizard.js'
 /** @typedef {import('../state/import-form.js').ImportOverrides} ImportOverrides */
 
 /**
- * The volume and the network mapping of all VMs, and the settings of each VM.
+ * The volume, the provisioning and the network mapping of all VMs, and the settings of each VM.
  * @param {import('./import-source.js').FormProps & { entries: ImportEntry[], destinations: string[] }} props
  */
 export function ImportSettings({ form, set, entries, destinations }) {
@@ -21,6 +21,9 @@ export function ImportSettings({ form, set, entries, destinations }) {
   const options = destinations.map(link => /** @type {[string, string]} */ ([link, linkLabel(link)]))
   return together(
     h('div.fields', h(VolumeField, { value: form.volume, set: volume => set({ volume }) })),
+    h(CheckField, {
+      label: 'Thin disks', hint: 'Thin disks use space as data is written, and support snapshots.', isOn: form.isThin, set: isThin => set({ isThin }),
+    }),
     networks.length > 0 && together(
       h('h3', 'Network mapping'),
       h('p', options.length ? 'Select a destination for each source network.' : 'No network is available on all nodes. Create a network first.'),

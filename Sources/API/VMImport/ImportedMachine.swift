@@ -55,6 +55,8 @@ public struct ImportChoices: Hashable, Sendable {
     public var level = ClusterCoding.version
     /// The bus of all disks; nil selects it from the source.
     public var diskBus: DiskBus?
+    /// Whether all disks are thin.
+    public var isThin = false
     /// The model of all network adapters; nil selects it from the source.
     public var adapterModel: AdapterModel?
     /// The nodes' bridge for each network of the source, by the name that it has there.

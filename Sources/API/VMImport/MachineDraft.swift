@@ -153,6 +153,7 @@ struct MachineDraft {
             disks: disks.map { VMDisk(name: $0.name, byteCount: Self.wholeMebibytes(images.larger[$0.name] ?? $0.byteCount)) },
             interfaces: try interfaces(of: id, choices, &notes), vnc: vnc, onCrash: onCrash, guest: guest, clock: clock,
             description: description, tags: tags)
+        for index in definition.disks.indices where choices.isThin { definition.disks[index].isThin = true }
         definition.cloudInit = allowedCloudInit(definition, &notes)
         selectSecurity(for: &definition, choices, &notes)
         selectBootOrder(for: &definition, choices, &notes)

@@ -67,7 +67,7 @@ struct ImportPlanner: Sendable {
         (choices.diskBus, choices.adapterModel) = (request.diskBus, request.adapterModel)
         choices.firmware = request.firmware.map { $0 == .uefi ? .uefi : .bios }
         (choices.secureBoot, choices.tpm, choices.level) = (request.secureBoot, request.tpm, await level())
-        choices.otherBridge = request.defaultBridge
+        (choices.otherBridge, choices.isThin) = (request.defaultBridge, request.isThin == true)
         let unmapped = try MachineImport.machine(at: path, in: files, choices: choices)
         // Clients send one mapping for several VMs.
         choices.bridges = (request.bridges ?? [:]).filter { unmapped.networks.contains($0.key) }

@@ -31,11 +31,11 @@ package actor ImportService: NodeComponent {
     /// Resumes the imports, and interrupts them when it is canceled.
     package func run() async {
         for runner in runners { await runner.start() }
-        repeat {
+        for await _ in ticks(every: .seconds(3_600), startsNow: true) {
             for runner in runners where await runner.record.isExpired(at: Date()) {
                 do { try await remove(runner) } catch { logger.warning("failed to remove an old import", metadata: ["error": "\(error)"]) }
             }
-        } while await pause(about: .seconds(3_600))
+        }
         await jobs.stop(.vmImport)
     }
 
@@ -48,11 +48,12 @@ package actor ImportService: NodeComponent {
     }
 
     func remove(_ runner: ImportRunner) async throws {
-        guard await runner.record.life.phase.isFinal else {
+        let record = await runner.record
+        guard record.life.phase.isFinal else {
             throw error(.refused, "The import of \(runner.name) is in progress. Cancel it with: apus import cancel \(runner.name)")
         }
         guard runners.contains(where: { $0 === runner }) else { return }
-        try tools.store.remove(runner.id)
+        try tools.store.remove(record)
         runners.removeAll { $0 === runner }
     }
 

@@ -58,7 +58,7 @@ struct ImportStore: Sendable {
     /// Reads all records. A damaged file is logged and skipped.
     func load(logger: Logger) throws -> [ImportRecord] {
         var records: [ImportRecord] = []
-        for name in try FileManager.default.contentsOfDirectory(atPath: directory) where name.hasSuffix(".json") {
+        for name in try FileManager.default.contentsOfDirectory(atPath: directory) where name.hasSuffix(".json") || name.hasSuffix(".v2") {
             let file = URL(filePath: "\(directory)/\(name)")
             do { records.append(try JSONDecoder().decode(ImportRecord.self, from: Data(contentsOf: file))) } catch {
                 logger.error("ignoring an import whose state file cannot be read", metadata: ["file": "\(file.path)", "error": "\(error)"])
@@ -67,9 +67,12 @@ struct ImportStore: Sendable {
         return records.sorted { $0.startedAt < $1.startedAt }
     }
 
-    func save(_ record: ImportRecord) throws { try DurableFile.replace(path(of: record.id), with: Array(JSONEncoder().encode(record))) }
+    func save(_ record: ImportRecord) throws { try DurableFile.replace(path(of: record), with: Array(JSONEncoder().encode(record))) }
 
-    func remove(_ id: UUID) throws { try FileManager.default.removeItem(atPath: path(of: id)) }
+    func remove(_ record: ImportRecord) throws { try FileManager.default.removeItem(atPath: path(of: record)) }
 
-    private func path(of id: UUID) -> String { "\(directory)/\(id.uuidString).json" }
+    /// A version without thin imports reads only `.json` files. It must not resume this import, because it would write raw data.
+    private func path(of record: ImportRecord) -> String {
+        "\(directory)/\(record.id.uuidString).\(record.request.isThin == true ? "v2" : "json")"
+    }
 }

@@ -88,6 +88,8 @@ public struct ImportRequest: Hashable, Described {
     public var defaultBridge: String?
     /// Label of the volume. The default is the volume with the most free space.
     public var volume: String?
+    /// Create thin disks, which support snapshots. The default is thick disks.
+    public var isThin: Bool?
 
     /// Creates a request for a cold import with the settings of the source.
     public init(source: String) { self.source = source }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import Processes
 import SourceHosts
@@ -96,14 +97,10 @@ final class DiskFetch: Sendable {
     }
 
     private func patiently<Value>(_ body: () async throws -> Value) async throws -> Value {
-        var firstLoss: ContinuousClock.Instant?
-        while true {
-            do { return try await body() } catch let problem as SourceError where problem.isTransient {
-                let begin = firstLoss ?? .now
-                firstLoss = begin
-                guard ContinuousClock.now - begin < Self.patience else { throw problem }
-                try await Task.sleep(for: .seconds(2))
-            }
+        func isTransient(_ error: any Error) -> Bool { (error as? SourceError)?.isTransient == true }
+        // The time limit begins at the first lost connection.
+        do { return try await body() } catch  where isTransient(error) {
+            return try await retry(within: Self.patience, every: .seconds(2), { try await body() }, if: isTransient)
         }
     }
 

@@ -52,7 +52,7 @@ extension ImportMachine {
         var request = ImportRequest(source: source)
         (request.isWarm, request.name, request.memoryMiB, request.vcpus) = (warm, name, memory, vcpus)
         (request.firmware, request.diskBus, request.adapterModel) = (firmware, diskBus, adapterModel)
-        (request.secureBoot, request.tpm) = (secureBoot, tpm)
+        (request.secureBoot, request.tpm, request.isThin) = (secureBoot, tpm, thin ? true : nil)
         (request.bridges, request.defaultBridge, request.volume) = (choices.bridges, choices.otherBridge, volume)
         return request
     }
@@ -75,22 +75,13 @@ extension ImportMachine {
         if secureBoot.map({ $0 != preview.definition.hasSecureBoot }) == true || tpm.map({ $0 != preview.definition.hasTPM }) == true {
             throw CommandFailure(message: "The node does not support --secure-boot and --tpm. Update it, or omit these options.")
         }
+        if thin, preview.definition.disks.contains(where: { $0.isThin != true }) {
+            throw CommandFailure(message: "The node does not support --thin. Update it, or omit this option.")
+        }
         let findings = preview.findings ?? preview.warnings.map { ImportFinding(.changed, $0) }
         let machine = ImportedMachine(
             definition: preview.definition, images: preview.images, findings: findings, hardware: preview.hardware)
-        let plan = ImportPlan(machine: machine, path: request.source)
-        if dryRun {
-            try show(preview) { plan.text(width: Console.width) }
-        } else if !connection.json {
-            Console.progress(plan.text(width: Console.width) + "\n")
-        }
-        guard preview.problems.isEmpty else {
-            throw CommandFailure(message: preview.problems.map(ImportPlan.visible).joined(separator: "\n") + "\nNothing was created.")
-        }
-        if dryRun { return }
-        // Without --json, the plan has shown this warning.
-        if connection.json { await CreateMachine.warnOfPurge(by: preview.definition, asking: client) }
-        try confirm(plan)
+        guard try await approve(machine, from: request.source, preview: preview, asking: client) else { return }
         try await follow(client.call(Endpoints.startImport, body: request), asking: client)
     }
 

@@ -24,7 +24,7 @@ struct ImportMachine: RemoteCommand {
 
             EXAMPLES
               apus vm import web.xml --dry-run
-              apus vm import web.ova --bridge 'VM Network=br0' --volume csv1
+              apus vm import web.ova --bridge 'VM Network=br0' --volume csv1 --thin
               apus vm import /srv/export/web --memory 4GiB --vcpus 2 --bridge br0
               apus vm import 100.conf --disk scsi0=/srv/vm-100-disk-0.qcow2
               apus vm import ssh://root@oldhost/web1 --bridge br0
@@ -65,12 +65,13 @@ struct ImportMachine: RemoteCommand {
     var staging: String?
     @Option(help: ArgumentHelp("The volume for the disks. (default: the volume with the most free space)", valueName: "label"))
     var volume: String?
+    @Flag(help: "Create thin disks, which use space as data is written and support snapshots.") var thin = false
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         var command = self
         // A dry run also works without a node.
-        let level = dryRun ? ClusterCoding.version : await configurationLevel(client)
+        let level = dryRun ? ClusterCoding.version : try await configurationLevel(client)
         if diskBus == nil, adapterModel == nil, level < ClusterState.hardwareLevel {
             Console.progress(
                 "The guest needs virtio drivers. Other devices require a cluster with configuration level \(ClusterState.hardwareLevel).\n")
@@ -79,12 +80,15 @@ struct ImportMachine: RemoteCommand {
         try await command.importVM(at: level, asking: client)
     }
 
-    private func configurationLevel(_ client: NodeClient) async -> Int {
+    private func configurationLevel(_ client: NodeClient) async throws -> Int {
         do {
             return try await client.clusterStatus().configurationLevel ?? 0
         } catch {
             // A node with a static node list refuses the request. The import itself reports other errors, after it has checked the source.
-            return error.code == .refused ? 0 : ClusterCoding.version
+            guard error.code == .refused else { return ClusterCoding.version }
+            // The node would reject thin disks only after they have been staged.
+            if thin { throw CommandFailure(message: "--thin needs a cluster. \(error.message)") }
+            return 0
         }
     }
 
@@ -100,27 +104,44 @@ struct ImportMachine: RemoteCommand {
                 "\($1) is a local file. Copy it to the node you are connected to, and specify its full path on that node: --disk \($0)=PATH"
             }
         }
-        let plan = ImportPlan(machine: machine, path: path)
-        guard !dryRun else { return try show(machine) { plan.definition } }
-        if !connection.json { Console.progress(plan.text(width: Console.width) + "\n") }
-        guard machine.missingImages.isEmpty else { throw CommandFailure(message: plan.missing) }
-        await CreateMachine.warnOfPurge(by: machine.definition, asking: client)
-        try confirm(plan)
+        guard try await approve(machine, from: path, asking: client) else { return }
         try await create(from: machine, asking: client)
     }
 
-    private static func machine(
-        at path: String, in files: some SourceFiles, _ choices: ImportChoices
-    ) throws -> ImportedMachine {
+    private static func machine(at path: String, in files: some SourceFiles, _ choices: ImportChoices) throws -> ImportedMachine {
         do { return try MachineImport.machine(at: path, in: files, choices: choices) } catch {
             throw CommandFailure(message: ImportPlan.visible(error.description))
         }
     }
 
-    func confirm(_ plan: ImportPlan) throws {
-        guard !yes else { return }
-        let question = "Import this VM as \(plan.machine.definition.name)?"
-        try Question(text: question, refusal: "Nothing was created.", warning: plan.text(width: Console.width)).confirm()
+    /// Shows the plan of any import, checks it, and asks for confirmation.
+    ///
+    /// - Parameters:
+    ///   - preview: The plan of the node, if the node runs the import.
+    ///   - check: Rejects the import for other reasons.
+    /// - Returns: False for a dry run.
+    func approve(
+        _ machine: ImportedMachine, from path: String, preview: ImportPreview? = nil, asking client: NodeClient,
+        check: () async throws -> Void = {}
+    ) async throws -> Bool {
+        let plan = ImportPlan(machine: machine, path: path)
+        let text = plan.text(width: Console.width)
+        if dryRun {
+            if let preview { try show(preview) { text } } else { try show(machine) { plan.definition } }
+        } else if !connection.json {
+            Console.progress(text + "\n")
+        }
+        if let problems = preview?.problems, !problems.isEmpty {
+            throw CommandFailure(message: problems.map(ImportPlan.visible).joined(separator: "\n") + "\nNothing was created.")
+        }
+        if dryRun { return false }
+        guard machine.missingImages.isEmpty else { throw CommandFailure(message: plan.missing) }
+        try await check()
+        // The text of the node's plan includes this warning.
+        if preview == nil || connection.json { await CreateMachine.warnOfPurge(by: machine.definition, asking: client) }
+        let question = Question(text: "Import this VM as \(machine.definition.name)?", refusal: "Nothing was created.", warning: text)
+        if !yes { try question.confirm() }
+        return true
     }
 
     private func run(from host: SourceVM, at level: Int, asking client: NodeClient) async throws {
@@ -149,32 +170,11 @@ struct ImportMachine: RemoteCommand {
                 """
             }
         }
-        let plan = ImportPlan(machine: machine, path: host.address)
-        guard !dryRun else { return try show(machine) { plan.definition } }
-        if !connection.json { Console.progress(plan.text(width: Console.width) + "\n") }
-        guard machine.missingImages.isEmpty else { throw CommandFailure(message: plan.missing) }
-        switch found.state {
-        case .off: break
-        case .running:
-            throw CommandFailure(
-                message:
-                    """
-                    \(host.name) is running on the source host, so copies of its disks would be inconsistent. Shut it down first. \
-                    To copy it while it runs, use --warm. Nothing was created.
-                    """
-            )
-        case .suspended:
-            throw CommandFailure(
-                message:
-                    """
-                    \(host.name) is suspended on the source host: its memory is saved, and its disks are not in a consistent state. \
-                    Start it, and then shut it down. Nothing was created.
-                    """
-            )
+        let isApproved = try await approve(machine, from: host.address, asking: client) { [definition = machine.definition] in
+            try Self.requireOff(host.name, found.state)
+            try Self.requireNew(definition, among: try await client.machines().map(\.machine.definition))
         }
-        try Self.requireNew(machine.definition, among: try await client.machines().map(\.machine.definition))
-        await CreateMachine.warnOfPurge(by: machine.definition, asking: client)
-        try confirm(plan)
+        guard isApproved else { return }
         let fetch = try DiskFetch(from: host, into: staging ?? DiskFetch.defaultDirectory(for: host))
         for (name, path) in remote.sorted(by: { $0.key < $1.key }) {
             guard let source = found.files.entries[path] else { continue }
@@ -189,6 +189,17 @@ struct ImportMachine: RemoteCommand {
         }
         try await create(from: machine, asking: client)
         fetch.discard()
+    }
+
+    private static func requireOff(_ name: String, _ state: SourceVM.State) throws {
+        guard state != .off else { return }
+        let reason =
+            state == .running
+            ? "is running on the source host, so copies of its disks would be inconsistent. Shut it down first. "
+                + "To copy it while it runs, use --warm."
+            : "is suspended on the source host: its memory is saved, and its disks are not in a consistent state. "
+                + "Start it, and then shut it down."
+        throw CommandFailure(message: "\(name) \(reason) Nothing was created.")
     }
 
     /// What the node would find as well, but only when all disks are here.
@@ -222,6 +233,7 @@ struct ImportMachine: RemoteCommand {
         choices.memoryMiB = memory
         choices.vcpus = vcpus
         choices.diskBus = diskBus
+        choices.isThin = thin
         choices.adapterModel = adapterModel
         choices.firmware = firmware.map { $0 == .uefi ? .uefi : .bios }
         choices.imagesAreElsewhere = connection.node != nil

@@ -25,7 +25,7 @@ struct ImportPlan {
         for disk in definition.disks {
             let size = disk.byteCount > 0 ? Units.bytes(disk.byteCount) + ", " : ""
             let image = machine.images[disk.name] ?? (machine.missingImages[disk.name] == nil ? "empty" : "image missing")
-            pairs.append(("Disk \(disk.name)", size + image))
+            pairs.append(("Disk \(disk.name)", size + (disk.isThin == true ? "thin, " : "") + image))
         }
         for interface in definition.interfaces { pairs.append(("Interface \(interface.name)", "\(interface.mac) on \(interface.link)")) }
         let order = definition.boot ?? definition.disks.map(\.name)
