@@ -174,7 +174,7 @@ let package = Package(
         library(
             "API/NodeClient",
             [
-                "ClusterAPI", "ClusterModel", "NodeIdentity", nioCore, nioFoundation, nioHTTP1, nioPosix, nioSSL,
+                "ClusterAPI", "ClusterModel", "Executors", "NodeIdentity", nioCore, nioFoundation, nioHTTP1, nioPosix, nioSSL,
                 "ByteStreams", nioTLS, nioWebSocket,
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
             ]),
@@ -346,7 +346,7 @@ let package = Package(
         program("Sources/Programs/apus-watchdog", ["ClusterModel", "Watchdog", argumentParser]),
 
         // A data centre on one machine, a simulated one, and chance that replays.
-        library("Testing/Lab", ["ClusterAPI", "ClusterModel", "NodeClient", "NodeIdentity", "Processes", "UnixSockets"]),
+        library("Testing/Lab", ["ClusterAPI", "ClusterModel", "Executors", "NodeClient", "NodeIdentity", "Processes", "UnixSockets"]),
         program("Sources/Testing/LabClient", ["UnixSockets", argumentParser]),
         library("Testing/PackagedPrograms", ["apus", "apusd", "apus-diskd", "apus-heartbeat", "apus-relay", "apus-watchdog", "LabClient"]),
         library("Testing/SeededRandom"),
@@ -355,9 +355,8 @@ let package = Package(
         program(
             "Sources/Testing/Bench",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "Lab", "NodeClient", "NodeIdentity", "Processes", "QEMU", "QMP", "Simulation",
-                "Validation", argumentParser,
-                logging,
+                "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Lab", "NodeClient", "NodeIdentity", "Processes", "QEMU", "QMP",
+                "Simulation", "Validation", argumentParser, logging,
             ]),
 
         // Pure, or with parts that need no lab.

@@ -94,16 +94,16 @@ struct TextTests {
     @Test("The bar shows the pass, the rest and what to expect, and fits the terminal")
     func bar() {
         #expect(
-            ProgressBar.line(Samples.migration, width: 200)
+            MigrationDisplay.line(Samples.migration, width: 200)
                 == "web n1 > n2 [###############-----]  75 %  pass 2, 256 MiB left at 100 MiB/s, dirty rate 20 MiB/s, "
                 + "downtime about 121 ms, guest throttled by 20 %")
-        #expect(ProgressBar.line(Samples.migration, width: 40).count == 40)
+        #expect(MigrationDisplay.line(Samples.migration, width: 40).count == 40)
         var status = Samples.migration
         status.progress = MigrationProgress(phase: .committing)
-        #expect(ProgressBar.line(status, width: 80) == "web n1 > n2 transferring ownership")
+        #expect(MigrationDisplay.line(status, width: 80) == "web n1 > n2 transferring ownership")
         // More left than there is in all, as a node that lies or a racing counter may say.
         status.progress = MigrationProgress(phase: .transferring, pass: 1, totalBytes: 1, remainingBytes: .max)
-        #expect(ProgressBar.line(status, width: 60).contains("[--------------------]   0 %"))
+        #expect(MigrationDisplay.line(status, width: 60).contains("[--------------------]   0 %"))
     }
 
     @Test("The result tells what it cost")

@@ -1,9 +1,9 @@
 import AsyncHTTPClient
 import ClusterAPI
+import Executors
 import Foundation
 import NIOCore
 import NIOFoundationEssentialsCompat
-import Synchronization
 
 /// Reads a stream of JSON lines.
 struct LineReader {
@@ -17,7 +17,7 @@ struct LineReader {
             // Ends with the stream: whoever stops reading it cancels this task, which ends the request.
             let task = Task {
                 do {
-                    try await read(body) { continuation.yield($0) }
+                    try await read(body, into: continuation)
                     continuation.finish()
                 } catch {
                     continuation.finish(throwing: peer.apiError(for: error, deadline: Self.longestSilence))
@@ -28,33 +28,23 @@ struct LineReader {
     }
 
     private func read<Value: Decodable & Sendable>(
-        _ body: HTTPClientResponse.Body, _ found: @escaping @Sendable (Value) -> Void
+        _ body: HTTPClientResponse.Body, into stream: AsyncThrowingStream<Value, any Error>.Continuation
     ) async throws {
-        let lastHeard = LastHeard()
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask {
-                var unread = ByteBuffer()
-                for try await part in body {
-                    lastHeard.instant.withLock { $0 = .now }
-                    unread.writeImmutableBuffer(part)
-                    while let line = Self.nextLine(&unread) { if line.readableBytes > 0 { found(try Self.value(line)) } }
-                    unread.discardReadBytes()
-                    guard unread.readableBytes <= Self.maxLineBytes else {
-                        throw APIError(.failed, "\(peer) sent a response line that exceeds the size limit.")
-                    }
-                }
+        let onSilence = { @Sendable [peer] in
+            stream.finish(throwing: APIError(.unreachable, "\(peer) stopped responding. The operation might still be in progress."))
+        }
+        var timer = SharedTimer(at: .now + Self.longestSilence, onSilence)
+        defer { timer.cancel() }
+        var unread = ByteBuffer()
+        for try await part in body {
+            timer.cancel()
+            timer = SharedTimer(at: .now + Self.longestSilence, onSilence)
+            unread.writeImmutableBuffer(part)
+            while let line = Self.nextLine(&unread) { if line.readableBytes > 0 { stream.yield(try Self.value(line)) } }
+            unread.discardReadBytes()
+            guard unread.readableBytes <= Self.maxLineBytes else {
+                throw APIError(.failed, "\(peer) sent a response line that exceeds the size limit.")
             }
-            group.addTask {
-                while true {
-                    let deadline = lastHeard.instant.withLock { $0 } + Self.longestSilence
-                    guard deadline > .now else {
-                        throw APIError(.unreachable, "\(peer) stopped responding. The operation might still be in progress.")
-                    }
-                    try await Task.sleep(until: deadline, clock: .continuous)
-                }
-            }
-            defer { group.cancelAll() }
-            try await group.next()
         }
     }
 
@@ -73,8 +63,4 @@ struct LineReader {
             throw (try? APICoding.decoder.decode(APIError.self, from: line)) ?? error
         }
     }
-}
-
-private final class LastHeard: Sendable {
-    let instant = Mutex(ContinuousClock.now)
 }

@@ -17,6 +17,8 @@ public struct NodeClient: EndpointCaller {
     private var revision: Revision?
     /// How long a call that follows a task waits for an unreachable node, for example during a restart of its service.
     public var reconnectTimeout = Duration.seconds(30)
+    /// Waits for long work on this node, within ``reconnectTimeout``.
+    public var follower: Follower { Follower(reconnectTimeout: reconnectTimeout) }
 
     /// Talks to the node service of this host. Only root may.
     public init(socketPath: String = NodeDirectories().apiSocket) {
@@ -75,9 +77,9 @@ public struct NodeClient: EndpointCaller {
         guard endpoint.description.task != nil, deadline == nil || Job.current != nil else {
             return try await link.call(endpoint.description, parameters, body: data, deadline: deadline, revision: revision)
         }
-        var follower = TaskFollower(link: link, stallTimeout: deadline ?? endpoint.description.deadline, reconnectTimeout: reconnectTimeout)
-        follower.revision = revision
-        return try await follower.call(endpoint.description, parameters, body: data)
+        let request = TaskRequest(
+            link: link, follower: follower, stallTimeout: deadline ?? endpoint.description.deadline, revision: revision)
+        return try await request.call(endpoint.description, parameters, body: data)
     }
 
     /// Starts a task without waiting for it. A short task has already finished on return.
@@ -99,7 +101,31 @@ public struct NodeClient: EndpointCaller {
     ///
     /// - Throws: If the task makes no progress for a day, or for the time of ``waiting(_:)``. A failed task is not an error.
     public func wait(for id: UUID) async throws(APIError) -> TaskReport {
-        try await TaskFollower(link: link, stallTimeout: deadline ?? .seconds(86_400), reconnectTimeout: reconnectTimeout).wait(for: id)
+        try await TaskRequest(link: link, follower: follower, stallTimeout: deadline ?? .seconds(86_400)).wait(for: id)
+    }
+
+    /// Waits until a cluster change has an outcome, and passes each of its steps to `onStep`. A failed change is not an error.
+    public nonisolated(nonsending) func wait(
+        for first: ClusterChange, onStep: (String) -> Void = { _ in }
+    ) async throws(APIError) -> ClusterChange {
+        var stepCount = 0
+        do throws(APIError) {
+            return try await follower.stream(else: "The node service stopped reporting progress.") {
+                try await follow(Endpoints.followChange, first.id)
+            } until: { change in
+                for step in change.steps.dropFirst(stepCount) { onStep(step.text) }
+                stepCount = change.steps.count
+                return change.outcome != nil
+            }
+        } catch {
+            if Follower.isDisconnection(error) { throw APIError(error.code, "\(error.message) See: apus cluster status") }
+            guard error.code == .notFound else { throw error }
+        }
+        // A restarted node service has only the outcome, in its task history.
+        let task = try await wait(for: first.id).task
+        var change = first
+        (change.outcome, change.message) = (task.outcome == .done ? .done : .failed, task.problem ?? task.step)
+        return change
     }
 
     private static func encode(_ body: some Encodable) throws(APIError) -> Data? {

@@ -1,6 +1,7 @@
 import AsyncHTTPClient
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import NIOCore
 import NIOFoundationEssentialsCompat
@@ -187,26 +188,11 @@ final class NodeLink: Sendable {
         _ request: HTTPClientRequest, isRepeatable: Bool, _ deadline: Duration
     ) async throws -> Response {
         // AsyncHTTPClient's deadline ends with the head of the reply; this one covers all of it.
-        try await Self.within(deadline) { [http] in
+        try await withTimeout(deadline, else: HTTPClientError.deadlineExceeded) { [http] in
             let response = try await Self.execute(request, isRepeatable: isRepeatable, with: http, within: deadline)
             return Response(
                 status: Int(response.status.code), body: try await response.body.collect(upTo: Self.maxReplyBytes),
                 taskID: response.headers.first(name: TaskReport.idHeader).flatMap { UUID(uuidString: $0) })
-        }
-    }
-
-    static func within<Value: Sendable>(
-        _ deadline: Duration, _ operation: @escaping @Sendable () async throws -> Value
-    ) async throws -> Value {
-        try await withThrowingTaskGroup(of: Value.self) { group in
-            group.addTask { try await operation() }
-            group.addTask {
-                try await Task.sleep(for: deadline)
-                throw HTTPClientError.deadlineExceeded
-            }
-            defer { group.cancelAll() }
-            guard let reply = try await group.next() else { throw HTTPClientError.cancelled }
-            return reply
         }
     }
 

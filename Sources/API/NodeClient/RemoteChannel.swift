@@ -1,6 +1,8 @@
+import AsyncHTTPClient
 import ByteStreams
 import ClusterAPI
 import ClusterModel
+import Executors
 
 /// A machine's screen or serial port, by way of a node's API.
 struct RemoteChannel: MachineChannel {
@@ -33,7 +35,9 @@ extension NodeLink {
     ) async throws(APIError) -> RemoteChannel {
         let path = endpoint.path([name.rawValue]) + (isPassedOn ? "?\(PassedOn.parameter)=1" : "")
         let (dialer, introduction) = (dialer, introduction)
-        let answer = try await translating(deadline) { try await Self.within(deadline) { try await dialer.open(path, introduction) } }
+        let answer = try await translating(deadline) {
+            try await withTimeout(deadline, else: HTTPClientError.deadlineExceeded) { try await dialer.open(path, introduction) }
+        }
         switch answer {
         case .open(let socket): return RemoteChannel(socket: socket, peer: peer)
         case .refused(let refusal): throw error(refusal.status, refusal.body)

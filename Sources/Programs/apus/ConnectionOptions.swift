@@ -37,7 +37,16 @@ struct ConnectionOptions: ParsableArguments {
         if let node { _ = try Self.parse(address: node) }
     }
 
+    /// How long a command that follows long work waits for an unreachable node service.
+    static let reconnectTimeout = Duration.seconds(120)
+
     func client() async throws -> NodeClient {
+        var client = try await connect()
+        client.reconnectTimeout = Self.reconnectTimeout
+        return client
+    }
+
+    private func connect() async throws -> NodeClient {
         guard let node else {
             if let socket { return NodeClient(socketPath: socket) }
             let home = await HomeNode.find()
@@ -117,8 +126,7 @@ protocol RemoteCommand: AsyncParsableCommand {
 
 extension RemoteCommand {
     func run() async throws {
-        var client = try await connection.client()
-        client.reconnectTimeout = .seconds(60)
+        let client = try await connection.client()
         do {
             try await run(asking: client)
         } catch let error as APIError {

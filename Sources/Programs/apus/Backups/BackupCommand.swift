@@ -81,32 +81,23 @@ struct RunPlan: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        var plans = try await client.call(Endpoints.runBackupPlan, name)
+        let plans = try await client.call(Endpoints.runBackupPlan, name)
         if detach {
             guard let status = plans.first(where: { $0.plan.name == name }) else { throw AddPlan.unknown(name) }
             return try show(status) { "The backup plan \(name) is running. To see its progress, run: apus backup show \(name)" }
         }
         // A restarted node can report the previous run until it has caught up.
         let beganAt = plans.first { $0.plan.name == name }?.run?.beganAt ?? .distantPast
-        var silentSince: ContinuousClock.Instant?
-        while true {
+        var response: [BackupPlanStatus]? = plans
+        let status = try await client.follower.query(every: .seconds(1)) { () async throws -> BackupPlanStatus? in
+            let plans = if let first = response.take() { first } else { try await currentPlans(client) }
             guard let status = plans.first(where: { $0.plan.name == name }) else { throw AddPlan.unknown(name) }
-            if let run = status.run, run.endedAt != nil, run.beganAt >= beganAt { return try end(status) }
-            if Console.isWatched, let run = status.run {
-                Console.progress("\rBackups: \(run.doneCount) completed, \(run.leftCount) remaining.\u{1B}[K")
-            }
-            try await Task.sleep(for: .seconds(1))
-            // The node that is asked may restart: the others go on.
-            do {
-                plans = try await currentPlans(client)
-                silentSince = nil
-            } catch {
-                guard [.unreachable, .timeout].contains(error.code), ContinuousClock.now - (silentSince ?? .now) < .seconds(120) else {
-                    throw error
-                }
-                silentSince = silentSince ?? .now
-            }
+            guard let run = status.run else { return nil }
+            if run.endedAt != nil, run.beganAt >= beganAt { return status }
+            ProgressOutput().setStatus("Backups: \(run.doneCount) completed, \(run.leftCount) remaining.")
+            return nil
         }
+        try end(status)
     }
 
     /// A restarted node can lack a new plan until it has quorum.
@@ -120,7 +111,7 @@ struct RunPlan: RemoteCommand {
     }
 
     private func end(_ status: BackupPlanStatus) throws {
-        if Console.isWatched { Console.progress("\r\u{1B}[K") }
+        ProgressOutput().setStatus("")
         try show(status) { BackupText.plan(status) }
         let missing =
             status.machines.filter { $0.problem != nil }.map(\.name.rawValue)

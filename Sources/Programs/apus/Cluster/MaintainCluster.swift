@@ -70,22 +70,17 @@ struct UpdateCluster: RemoteCommand {
     /// The node that is asked restarts, too: what happens is read from the history.
     private func watch(_ first: ClusterUpdateStatus, asking client: NodeClient) async throws {
         var (status, shown) = (first, first.lastEvent)
-        var giveUp = ContinuousClock.now + .seconds(600)
-        while true {
-            do {
-                for event in try await client.events(after: shown) {
-                    shown = event.id
-                    if !connection.json { Console.progress("  \(event.sentence)\n") }
-                }
-                guard status.isUnderWay else { break }
-                let latest = try await client.call(Endpoints.updateStatus)
-                // A restarted node can report the previous update until it has caught up.
-                if latest.lastEvent > first.lastEvent, latest.lastEvent >= shown { status = latest }
-                giveUp = .now + .seconds(600)
-            } catch {
-                guard [.unreachable, .timeout].contains(error.code), ContinuousClock.now < giveUp else { throw error }
+        // The host of this node reboots, which takes longer than a restart of its service.
+        status = try await Follower(reconnectTimeout: .seconds(600)).query(every: .seconds(1)) { () async throws -> ClusterUpdateStatus? in
+            for event in try await client.events(after: shown) {
+                shown = event.id
+                if !connection.json { Console.progress("  \(event.sentence)\n") }
             }
-            try await Task.sleep(for: .seconds(1))
+            guard status.isUnderWay else { return status }
+            let latest = try await client.call(Endpoints.updateStatus)
+            // A restarted node can report the previous update until it has caught up.
+            if latest.lastEvent > first.lastEvent, latest.lastEvent >= shown { status = latest }
+            return nil
         }
         if connection.json { try Console.print(json: status) }
         if let problem = status.problem { throw CommandFailure(message: connection.json ? nil : problem) }

@@ -8,12 +8,11 @@ struct ImportFollower {
     let client: NodeClient
     /// How long the import may report an error without progress.
     var errorTimeout = Duration.seconds(600)
-    private static let reconnectTimeout = Duration.seconds(120)
 
     /// Returns when the import has ended or is ready for the cutover.
     func wait() async throws -> ImportStatus {
         let note = { @Sendable () async throws -> String? in ImportText.progress(try await client.call(Endpoints.importStatus, name)) }
-        return try await OrderProgress.showing(note, farewell: ImportText.background(name)) { try await poll() }
+        return try await OrderProgress.showing(note, farewell: ImportText.background(name)) { try await finalStatus() }
     }
 
     /// Like ``wait()``, but a failed or canceled import is an error.
@@ -23,24 +22,19 @@ struct ImportFollower {
         return status
     }
 
-    private func poll() async throws -> ImportStatus {
-        var (respondedAt, healthyAt) = (ContinuousClock.now, ContinuousClock.now)
+    private func finalStatus() async throws -> ImportStatus {
+        var healthyAt = ContinuousClock.now
         var reported: String?
-        while true {
-            do {
-                let status = try await client.call(Endpoints.importStatus, name)
-                if status.phase == .ready || status.phase.isFinal { return status }
-                respondedAt = .now
-                if status.problem == nil { healthyAt = .now }
-                guard healthyAt.duration(to: .now) < errorTimeout else { throw CommandFailure(message: ImportText.summary(status)) }
-                if let problem = status.problem, problem != reported, status.phase != .canceling {
-                    Console.progress((Console.isWatched ? "\r\u{1B}[K" : "") + "Warning: \(ImportPlan.visible(problem))\n")
-                    reported = problem
-                }
-            } catch let error as APIError where error.code == .unreachable || error.code == .timeout {
-                guard respondedAt.duration(to: .now) < Self.reconnectTimeout else { throw error }
+        return try await client.follower.query(every: .milliseconds(250)) { () async throws -> ImportStatus? in
+            let status = try await client.call(Endpoints.importStatus, name)
+            if status.phase == .ready || status.phase.isFinal { return status }
+            if status.problem == nil { healthyAt = .now }
+            guard healthyAt.duration(to: .now) < errorTimeout else { throw CommandFailure(message: ImportText.summary(status)) }
+            if let problem = status.problem, problem != reported, status.phase != .canceling {
+                ProgressOutput().print("Warning: \(ImportPlan.visible(problem))")
+                reported = problem
             }
-            try await Task.sleep(for: .milliseconds(250))
+            return nil
         }
     }
 }

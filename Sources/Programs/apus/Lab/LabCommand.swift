@@ -1,6 +1,5 @@
 import ArgumentParser
 import ClusterModel
-import Dispatch
 import Foundation
 import Lab
 
@@ -304,19 +303,13 @@ struct LabGuestImage: AsyncParsableCommand {
 /// Runs work that Ctrl-C cancels instead of ending the process, so that it can clean up; so does a reader that goes away.
 func cancelledByInterrupt<Result: Sendable>(_ work: @escaping @Sendable () async throws -> Result) async throws -> Result {
     let task = Task { try await work() }
-    signal(SIGINT, SIG_IGN)
-    let interrupts = DispatchSource.makeSignalSource(signal: SIGINT)
-    interrupts.setEventHandler { task.cancel() }
-    interrupts.activate()
+    let interrupts = await InterruptSignal { _ in task.cancel() }
     let watch = Task {
         let isGone = await Reader.gone()
         if isGone { task.cancel() }
         return isGone
     }
-    defer {
-        interrupts.cancel()
-        signal(SIGINT, SIG_DFL)
-    }
+    defer { interrupts.stop() }
     let result = await task.result
     watch.cancel()
     if await watch.value { Reader.leave() }

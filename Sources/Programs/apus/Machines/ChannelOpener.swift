@@ -33,8 +33,8 @@ struct ChannelOpener: Sendable {
     func open(isAgain: Bool) async throws -> any MachineChannel {
         var giveUp = ContinuousClock.now + (isAgain ? Self.patience : Self.firstPatience)
         var isWaiting = false
-        while true {
-            do { return try await client.openChannel(kind, of: name) } catch {
+        let channel = try await poll(within: nil, every: .milliseconds(250)) { () async throws -> (any MachineChannel)? in
+            do throws(APIError) { return try await client.openChannel(kind, of: name) } catch {
                 try Task.checkCancellation()
                 let state = try? await client.machine(name).state
                 switch Self.prospect(after: error, state, isAgain: isAgain || isWaiting, waitsForStart: waitsForStart) {
@@ -45,9 +45,11 @@ struct ChannelOpener: Sendable {
                     isWaiting = true
                     giveUp = .now + Self.patience
                 }
-                try await Task.sleep(for: .milliseconds(isWaiting ? 500 : 200))
+                return nil
             }
         }
+        guard let channel else { throw CancellationError() }
+        return channel
     }
 
     /// - Parameter state: What the machine does; nil when nobody says.

@@ -66,31 +66,36 @@ final class ConsoleSitting: Sendable {
     private func follow(_ opened: @Sendable (Bool) async -> Void) async throws -> End {
         var (isAgain, mayRepeat) = (false, false)
         var (giveUp, lastReason) = (ContinuousClock.now + ChannelOpener.patience, "")
-        while true {
-            let channel = try await opener.open(isAgain: isAgain)
-            let start = ContinuousClock.now
-            await opened(isAgain)
-            line.withLock { ($0.channel, $0.lastHeard) = (channel, .now) }
-            let ending = await show(channel, mayRepeat: mayRepeat)
-            line.withLock { $0.channel = nil }
-            await channel.close()
-            try Task.checkCancellation()
-            guard let ending else { return .readerGone }
+        // A channel that failed is opened again after a pause, and any other one at once.
+        let end = try await poll(within: nil, every: .milliseconds(500)) { () async throws -> End? in
+            while true {
+                let channel = try await opener.open(isAgain: isAgain)
+                let start = ContinuousClock.now
+                await opened(isAgain)
+                line.withLock { ($0.channel, $0.lastHeard) = (channel, .now) }
+                let ending = await show(channel, mayRepeat: mayRepeat)
+                line.withLock { $0.channel = nil }
+                await channel.close()
+                try Task.checkCancellation()
+                guard let ending else { return .readerGone }
 
-            isAgain = true
-            // A node that the machine came to has nothing of what it printed before.
-            mayRepeat = ending != .moved
-            if ContinuousClock.now - start > .seconds(5) { (giveUp, lastReason) = (.now + ChannelOpener.patience, "") }
-            switch ending {
-            case .moved: break
-            case .stopped: if !opener.waitsForStart { return .stopped }
-            case .failed(let reason):
-                guard .now < giveUp else { throw CommandFailure(message: reason) }
-                if reason != lastReason { opener.say("\(reason) Reconnecting.") }
-                lastReason = reason
-                try await Task.sleep(for: .milliseconds(500))
+                isAgain = true
+                // A node that the machine came to has nothing of what it printed before.
+                mayRepeat = ending != .moved
+                if ContinuousClock.now - start > .seconds(5) { (giveUp, lastReason) = (.now + ChannelOpener.patience, "") }
+                switch ending {
+                case .moved: break
+                case .stopped: if !opener.waitsForStart { return .stopped }
+                case .failed(let reason):
+                    guard .now < giveUp else { throw CommandFailure(message: reason) }
+                    if reason != lastReason { opener.say("\(reason) Reconnecting.") }
+                    lastReason = reason
+                    return nil
+                }
             }
         }
+        guard let end else { throw CancellationError() }
+        return end
     }
 
     /// - Parameter mayRepeat: The first bytes may have been printed already, because the guest is where it was.
@@ -124,26 +129,19 @@ final class ConsoleSitting: Sendable {
     private func sendAll(thenSilentFor silence: Duration) async -> End {
         while let bytes = await input.next() { await send(bytes, within: nil) }
         // From when there is a guest that could answer.
-        while line.withLock({ $0.lastHeard }) == nil { guard await pause(for: .milliseconds(50)) else { return .left } }
+        await poll(within: nil, every: .milliseconds(50)) { line.withLock { $0.lastHeard } != nil }
         let start = ContinuousClock.now
-        while await pause(for: .milliseconds(50)) {
-            let heard = max(start, line.withLock { $0.lastHeard } ?? start)
-            // A guest that never falls silent holds no script up.
-            if .now - heard >= silence || .now - start >= silence * 10 { break }
-        }
+        // A guest that never falls silent holds no script up.
+        await poll(within: silence * 10, every: .milliseconds(50)) { .now - max(start, line.withLock { $0.lastHeard } ?? start) >= silence }
         return .left
     }
 
     /// Sends to the channel that is open; where there is none, to the next.
     private func send(_ bytes: [UInt8], within limit: Duration?) async {
         guard !bytes.isEmpty else { return }
-        let end = limit.map { ContinuousClock.now + $0 }
-        while !Task.isCancelled, end.map({ $0 > .now }) ?? true {
-            if let channel = line.withLock({ $0.channel }) {
-                // One that has ended took nothing.
-                do throws(ChannelEnding) { return try await channel.send(bytes) } catch {}
-            }
-            await pause(for: .milliseconds(50))
+        await poll(within: limit, every: .milliseconds(50)) { () async -> Bool in
+            // A channel that has ended accepted nothing.
+            (try? await line.withLock { $0.channel }?.send(bytes)) != nil
         }
     }
 }

@@ -78,22 +78,23 @@ final class LoopbackListener: Sendable {
     ///
     /// - Parameter user: Who must have made it; others are turned away. nil lets everybody in.
     func accept(from user: uid_t? = nil) async throws -> ByteStream {
+        try Task.checkCancellation()
+        guard let connection = await poll(within: nil, every: .milliseconds(50), for: { waitingConnection(from: user) }) else {
+            throw CancellationError()
+        }
+        return try await ByteStream.adopt(connection)
+    }
+
+    private func waitingConnection(from user: uid_t?) -> Int32? {
         while true {
-            try Task.checkCancellation()
             var peer = sockaddr_in()
             var length = socklen_t(MemoryLayout<sockaddr_in>.size)
             let connection = withUnsafeMutablePointer(to: &peer) { pointer in
                 pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { Glibc.accept(descriptor, $0, &length) }
             }
-            guard connection >= 0 else {
-                await pause(for: .milliseconds(50))
-                continue
-            }
-            if let user, ConnectionTable.user(from: UInt16(bigEndian: peer.sin_port), to: address.port) != user {
-                close(connection)
-                continue
-            }
-            return try await ByteStream.adopt(connection)
+            guard connection >= 0 else { return nil }
+            if user == nil || ConnectionTable.user(from: UInt16(bigEndian: peer.sin_port), to: address.port) == user { return connection }
+            close(connection)
         }
     }
 }

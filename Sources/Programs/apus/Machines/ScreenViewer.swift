@@ -83,7 +83,7 @@ struct ScreenViewer: Sendable {
         try await withThrowingTaskGroup(of: ByteStream?.self) { group in
             group.addTask { try await listener.accept(from: geteuid()) }
             group.addTask {
-                while window.isRunning { guard await pause(for: .milliseconds(100)) else { return nil } }
+                await poll(within: nil, every: .milliseconds(100)) { !window.isRunning }
                 // One that was open already may have taken the order over.
                 if isFirst { await pause(for: .seconds(3)) }
                 return nil

@@ -129,19 +129,14 @@ struct MigrateMachine: RemoteCommand {
         guard plan.refusals.isEmpty, plan.willConverge else { throw CommandFailure() }
     }
 
-    private func carryOut(with client: NodeClient, begin: @escaping MigrationFollower.Begin) async throws {
+    private func carryOut(with client: NodeClient, begin: () async throws -> MigrationStatus) async throws {
         if detach {
             let status = try await begin()
             return try show(status) { "\(name) is being migrated to \(status.order.target). See: apus migration list" }
         }
-        let ended = try await MigrationFollower(client: client, vm: name, begin: begin, display: display).run()
+        let ended = try await MigrationDisplay.follow(name, on: client, output: ProgressOutput(isQuiet: connection.json), start: begin)
         guard let record = ended.record else { throw CommandFailure(message: "The migration of \(name) ended without a result.") }
         try show(ended) { MigrationText.result(record) }
         guard record.outcome == .completed else { throw CommandFailure(message: record.message) }
-    }
-
-    private var display: any ProgressDisplay {
-        if connection.json { return SilentProgress() }
-        return Console.isWatched ? ProgressBar() : ProgressLines()
     }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import NodeClient
 
@@ -34,13 +35,15 @@ struct RunRehearsal: RemoteCommand {
     /// Also waits for the cleanup, but at most two minutes, because the node of a copy can be down.
     private func awaitEnd(of task: UUID?, _ client: NodeClient) async throws -> RehearsalStatus {
         var cleanupSeconds = 0
-        while true {
-            try await Task.sleep(for: .seconds(1))
+        try await Task.sleep(for: .seconds(1))
+        let status = try await poll(within: nil, every: .seconds(1)) { () async throws -> RehearsalStatus? in
             guard let status = try await client.call(Endpoints.rehearsals).first(where: { $0.schedule.name == name }) else {
                 throw CommandFailure(message: "Rehearsal \(name) was removed.")
             }
             if status.phase == .cleanup { cleanupSeconds += 1 }
-            if status.task == nil || status.task != task || cleanupSeconds > 120 { return status }
+            return status.task == nil || status.task != task || cleanupSeconds > 120 ? status : nil
         }
+        guard let status else { throw CancellationError() }
+        return status
     }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import NodeClient
 
@@ -17,8 +18,10 @@ struct SingleServer {
         var users: [UserName: UserRole] = [:]
     }
 
-    let client = NodeClient(socketPath: HomeNode.ownSocket)
+    private(set) var client = NodeClient(socketPath: HomeNode.ownSocket)
     private static let timeoutSeconds = 180
+
+    init() { client.reconnectTimeout = ConnectionOptions.reconnectTimeout }
 
     /// Returns nil if the host is not a node yet. Starts the service of an existing node if necessary.
     func inspect() async throws -> State? {
@@ -51,7 +54,7 @@ struct SingleServer {
         guard check.isSuccess else { throw CommandFailure(message: check.text) }
         Console.progress("Starting the node service.\n")
         try await SetUpNode.startService()
-        try await retry("The node service did not respond") { _ = try await client.membership() }
+        try await require(else: "The node service did not respond") { _ = try await client.membership() }
     }
 
     func createCluster(_ name: ClusterName) async throws {
@@ -62,21 +65,21 @@ struct SingleServer {
     }
 
     private func waitForQuorum() async throws {
-        try await retry("The cluster did not start") {
+        try await require(else: "The cluster did not start") {
             let status = try await client.clusterStatus()
             guard status.isOpen else { throw APIError(.refused, status.configuration) }
         }
     }
 
-    private func retry(_ failure: String, _ attempt: () async throws -> Void) async throws {
-        let deadline = ContinuousClock.now + .seconds(Self.timeoutSeconds)
-        while true {
-            do { return try await attempt() } catch let error as APIError {
-                guard ContinuousClock.now < deadline else {
-                    throw CommandFailure(message: "\(failure) within \(Self.timeoutSeconds) s. \(error.message) See: journalctl -u apusd")
-                }
+    private func require(else failure: String, _ attempt: () async throws -> Void) async throws {
+        do {
+            try await retry(within: .seconds(Self.timeoutSeconds), every: .milliseconds(250)) {
+                try await attempt()
+            } if: {
+                $0 is APIError
             }
-            try await Task.sleep(for: .milliseconds(250))
+        } catch let error as APIError {
+            throw CommandFailure(message: "\(failure) within \(Self.timeoutSeconds) s. \(error.message) See: journalctl -u apusd")
         }
     }
 }

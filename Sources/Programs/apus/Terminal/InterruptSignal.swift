@@ -1,5 +1,6 @@
 import Dispatch
 import Foundation
+import Synchronization
 
 /// Calls back at every SIGINT instead of ending the process, until it is stopped.
 final class InterruptSignal {
@@ -7,10 +8,11 @@ final class InterruptSignal {
 
     /// Returns when every SIGINT from now on will be seen: Dispatch registers signals on a thread of its own, and one that came before that would
     /// be ignored.
-    init(_ handler: @escaping @Sendable () -> Void) async {
+    init(_ handler: @escaping @Sendable (_ isFirst: Bool) -> Void) async {
         signal(SIGINT, SIG_IGN)
         let source = DispatchSource.makeSignalSource(signal: SIGINT, queue: .global())
-        source.setEventHandler(handler: handler)
+        let isFirst = Atomic(true)
+        source.setEventHandler { @Sendable in handler(isFirst.exchange(false, ordering: .relaxed)) }
         await withCheckedContinuation { registered in
             source.setRegistrationHandler { registered.resume() }
             source.resume()

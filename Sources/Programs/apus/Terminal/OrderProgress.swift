@@ -17,7 +17,7 @@ enum OrderProgress {
         _ note: @escaping @Sendable () async throws -> String?, farewell: String, _ order: () async throws -> Result
     ) async throws -> Result {
         guard Console.isWatched else { return try await order() }
-        let interrupt = await InterruptSignal {
+        let interrupt = await InterruptSignal { _ in
             let commands = task.withLock { $0 }.map { "The task continues in the background. " + TaskText.commands(for: $0) }
             leave(saying: commands ?? farewell)
         }
@@ -34,19 +34,13 @@ enum OrderProgress {
         _ note: @escaping @Sendable () async throws -> String?, ending what: String, by cancel: @escaping @Sendable () async throws -> Void,
         _ order: () async throws -> Result
     ) async throws -> Result {
-        let (interrupts, interrupted) = AsyncStream.makeStream(of: Void.self)
-        let interrupt = await InterruptSignal { interrupted.yield() }
-        let ending = Task {
-            await withDiscardingTaskGroup { group in
-                var isFirst = true
-                for await _ in interrupts {
-                    guard isFirst else { leave(saying: "Stopped waiting. The node is still canceling \(what).") }
-                    isFirst = false
-                    say("Canceling \(what). Press Ctrl-C again to exit without waiting.")
-                    group.addTask { await end(cancel) }
-                }
-            }
+        let requests = Inbox<Void>()
+        let interrupt = await InterruptSignal { isFirst in
+            guard isFirst else { leave(saying: "Stopped waiting. The node is still canceling \(what).") }
+            ProgressOutput().print("Canceling \(what). Press Ctrl-C again to exit without waiting.")
+            requests.put(())
         }
+        let ending = Task { for await _ in requests { await end(cancel) } }
         defer {
             ending.cancel()
             interrupt.stop()
@@ -56,14 +50,15 @@ enum OrderProgress {
 
     /// Until the order has ended, and this is cancelled: whoever presses Ctrl-C at once means the order that is on its way to the node.
     private static func end(_ cancel: @Sendable () async throws -> Void) async {
-        while !Task.isCancelled {
-            do { return try await cancel() } catch let error as APIError where error.code == .refused {
-                await pause(for: .milliseconds(200))
-            } catch {
-                // The order has ended meanwhile.
-                if !Task.isCancelled { say("Cannot cancel the operation: \(error)") }
-                return
+        do {
+            try await retry(within: nil, every: .milliseconds(200)) {
+                try await cancel()
+            } if: {
+                ($0 as? APIError)?.code == .refused
             }
+        } catch {
+            // A canceled task means that the operation has already ended.
+            if !Task.isCancelled { ProgressOutput().print("Cannot cancel the operation: \(error)") }
         }
     }
 
@@ -72,19 +67,18 @@ enum OrderProgress {
     ) async throws -> Result {
         guard Console.isWatched else { return try await order() }
         let progress = Task {
-            while true {
-                try await Task.sleep(for: .seconds(1))
+            for await _ in ticks(every: .seconds(1)) {
                 var text = task.withLock { $0 }.flatMap { task in TaskText.progress(task).map { "\(task.title): \($0)" } }
                 if text == nil { text = try? await note() }
-                if let text, !Task.isCancelled { Console.progress("\r" + text.prefix(Console.width - 1) + "\u{1B}[K") }
+                if let text, !Task.isCancelled { ProgressOutput.terminal.setStatus(text) }
             }
         }
         defer {
             progress.cancel()
             task.withLock { $0 = nil }
-            Console.progress("\r\u{1B}[K")
+            ProgressOutput.terminal.setStatus("")
         }
-        return try await TaskFollower.observing(with: { status in task.withLock { $0 = status } }, order)
+        return try await TaskRequest.observing(with: { status in task.withLock { $0 = status } }, order)
     }
 
     /// Shows the progress that the task of a request reports.
@@ -92,10 +86,8 @@ enum OrderProgress {
         try await showing({ task.withLock { $0?.title } }, farewell: "The task continues in the background. See: apus tasks", request)
     }
 
-    private static func say(_ text: String) { Console.progress((Console.isWatched ? "\r\u{1B}[K" : "") + text + "\n") }
-
     private static func leave(saying farewell: String) -> Never {
-        say(farewell)
+        ProgressOutput().print(farewell)
         Foundation.exit(130)
     }
 

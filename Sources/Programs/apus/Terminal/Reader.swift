@@ -13,24 +13,13 @@ enum Reader {
     /// Carries out work that waits for news to print. A program that waits does not write, so nothing else would tell it that its reader has
     /// gone; the command then ends as ``leave()`` says. What it followed goes on.
     static func whilePresent<Value>(_ work: () async throws -> Value) async rethrows -> Value {
-        let watch = Task { await leaveWhenGone() }
+        let watch = Task { if await gone() { leave() } }
         defer { watch.cancel() }
         return try await work()
     }
 
-    /// Returns only when the task is cancelled.
-    static func leaveWhenGone() async {
-        if await gone() { leave() }
-    }
-
     /// - Returns: Whether he has gone; no when the task was cancelled before.
-    static func gone() async -> Bool {
-        while !Task.isCancelled {
-            if isGone { return true }
-            await pause(for: .milliseconds(200))
-        }
-        return false
-    }
+    static func gone() async -> Bool { await poll(within: nil, every: .milliseconds(200)) { isGone } }
 
     /// Ends the command as the kernel ends every program that writes to a pipe without a reader: by SIGPIPE, without a word. Shells show 141.
     static func leave() -> Never {

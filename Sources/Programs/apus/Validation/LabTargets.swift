@@ -7,7 +7,7 @@ import NodeClient
 struct LabTargets {
     private let lab: Lab
     private let first: LabNode
-    let client: NodeClient
+    private(set) var client: NodeClient
 
     init(of lab: Lab) throws {
         self.lab = lab
@@ -16,6 +16,7 @@ struct LabTargets {
         }
         self.first = first
         client = NodeClient(socketPath: first.apiSocket)
+        client.reconnectTimeout = ConnectionOptions.reconnectTimeout
     }
 
     /// One-time words of the other nodes; none when they form a cluster.

@@ -36,9 +36,7 @@ struct PriorValidationOptions: ParsableArguments {
             if !isQuiet { Console.progress("Validated within the last 24 hours: \(first.sentence ?? "").\n") }
         } else {
             if !isQuiet { Console.progress("Validating the nodes first (use --skip-validation to skip this step).\n") }
-            let display: any ValidationDisplay =
-                if isQuiet { SilentValidation() } else if Console.isWatched { WatchedValidation() } else { LoggedValidation() }
-            status = try await ValidationFollower(client: client, display: display).follow(first)
+            status = try await ValidationDisplay.follow(first, on: client, isQuiet: isQuiet)
         }
         let sentence = status.sentence ?? status.problem ?? "Validation produced no result"
         let report = status.report.map { " Report: \($0)" } ?? ""

@@ -122,9 +122,7 @@ struct ValidateCommand: AsyncParsableCommand {
             for sentence in WrittenDisks(request, offer).sentences { Console.progress(sentence + "\n") }
         }
         let first = try await client.call(Endpoints.startValidation, body: request)
-        let display: any ValidationDisplay =
-            if connection.json { SilentValidation() } else if Console.isWatched { WatchedValidation() } else { LoggedValidation() }
-        let status = try await ValidationFollower(client: client, display: display).follow(first)
+        let status = try await ValidationDisplay.follow(first, on: client, isQuiet: connection.json)
         let run = try? await client.call(Endpoints.validationReport, status.id)
         if connection.json {
             if let run { try Console.print(json: run) } else { try Console.print(json: status) }

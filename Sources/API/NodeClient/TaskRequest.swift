@@ -3,8 +3,8 @@ import ClusterModel
 import Foundation
 import Synchronization
 
-/// Waits for a task for as long as it makes progress, also across a restart of its node service.
-public struct TaskFollower: Sendable {
+/// A request that the node runs as a task. It waits for as long as the task makes progress.
+public struct TaskRequest: Sendable {
     /// A function as the value of a task-local would crash in a release build of Swift 6.3, which passes no type for it to the runtime.
     private struct Observer { let receive: @Sendable (ClusterTask) -> Void }
     @TaskLocal private static var observer: Observer?
@@ -17,10 +17,9 @@ public struct TaskFollower: Sendable {
     }
 
     let link: NodeLink
+    let follower: Follower
     /// How long the task can run without progress.
     let stallTimeout: Duration
-    /// How long the node can be unreachable.
-    let reconnectTimeout: Duration
     /// The revision that the request expects.
     var revision: Revision?
     /// The job of this node that waits. It shows the task's progress, and canceling it cancels the task.
@@ -30,12 +29,6 @@ public struct TaskFollower: Sendable {
     private final class Cancellation: Sendable {
         /// The user whose cancellation the node has not received yet.
         let pending = Mutex<String?>(nil)
-    }
-
-    init(link: NodeLink, stallTimeout: Duration, reconnectTimeout: Duration) {
-        self.link = link
-        self.stallTimeout = stallTimeout
-        self.reconnectTimeout = reconnectTimeout
     }
 
     /// Sends a request, and follows its task if the node responds with one.
@@ -97,29 +90,31 @@ public struct TaskFollower: Sendable {
     /// Returns the report of the finished task.
     func wait(for id: UUID) async throws(APIError) -> TaskReport {
         let advice = "The task might still be running. See: apus task show \(id.uuidString.lowercased())"
-        var (progress, advancedAt, respondedAt) = (JobProgress(), ContinuousClock.now, ContinuousClock.now)
-        while !Task.isCancelled, job?.isInterrupted != true {
-            let report: TaskReport
-            do throws(APIError) { report = try await poll(id) } catch {
-                guard [.unreachable, .timeout].contains(error.code) else { throw error }
-                guard respondedAt.duration(to: .now) < reconnectTimeout else {
-                    throw APIError(.unreachable, "\(error.message) \(advice)", node: error.node)
+        var (progress, advancedAt) = (JobProgress(), ContinuousClock.now)
+        let report: TaskReport
+        do {
+            report = try await follower.run { didRespond -> TaskReport? in
+                // The node delays its response while the task runs, so these requests need no pause.
+                while !Task.isCancelled, job?.isInterrupted != true {
+                    let report = try await nextReport(of: id)
+                    if report.task.outcome != nil { return report }
+                    show(report.task)
+                    didRespond()
+                    if JobProgress(report.task).hasAdvanced(since: progress) { (progress, advancedAt) = (JobProgress(report.task), .now) }
+                    if advancedAt.duration(to: .now) >= stallTimeout { return report }
                 }
-                do { try await Task.sleep(for: .milliseconds(300)) } catch { break }
-                continue
+                throw CancellationError()
             }
-            if report.task.outcome != nil { return report }
-            show(report.task)
-            respondedAt = .now
-            if JobProgress(report.task).hasAdvanced(since: progress) { (progress, advancedAt) = (JobProgress(report.task), respondedAt) }
-            guard respondedAt - advancedAt < stallTimeout else {
-                throw APIError(.timeout, "The task \"\(report.task.title)\" made no progress for \(PeerName.text(stallTimeout)). \(advice)")
-            }
+        } catch let error as APIError {
+            throw Follower.isDisconnection(error) ? APIError(.unreachable, "\(error.message) \(advice)", node: error.node) : error
+        } catch { throw APIError(.failed, "Stopped waiting. \(advice)") }
+        guard report.task.outcome != nil else {
+            throw APIError(.timeout, "The task \"\(report.task.title)\" made no progress for \(PeerName.text(stallTimeout)). \(advice)")
         }
-        throw APIError(.failed, "Stopped waiting. \(advice)")
+        return report
     }
 
-    private func poll(_ id: UUID) async throws(APIError) -> TaskReport {
+    private func nextReport(of id: UUID) async throws(APIError) -> TaskReport {
         if let user = cancellation.pending.withLock({ $0 }) {
             do throws(APIError) {
                 _ = try await link.send(Endpoints.cancelOwnTask.description, [id.uuidString], headers: NodeLink.headers(for: user))
