@@ -1,4 +1,5 @@
 import ArgumentParser
+import Executors
 import Foundation
 import Lab
 import Synchronization
@@ -99,9 +100,7 @@ private enum StopSignal {
     /// With a handler, not by ignoring them: programs inherit what is ignored, and those of the lab shall end at SIGTERM.
     static func wait() async {
         for number in [SIGINT, SIGTERM] { signal(number) { _ in StopSignal.isReceived.store(true, ordering: .relaxed) } }
-        while !isReceived.load(ordering: .relaxed) {
-            do { try await Task.sleep(for: .milliseconds(100)) } catch { return }
-        }
+        await poll(within: nil, every: .milliseconds(100)) { isReceived.load(ordering: .relaxed) }
     }
 }
 

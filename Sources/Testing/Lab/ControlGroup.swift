@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 
 /// The control groups of a lab: whoever is in one, and all that it starts, ends with one write.
@@ -72,13 +73,15 @@ struct ControlGroups: Sendable {
     private func path(_ member: Member) -> String { top + "/" + member.name }
 
     private func end(_ group: String) async throws(LabError) {
-        for _ in 0..<1_000 {
+        let isRemoved = try await poll(within: .seconds(10), every: .milliseconds(10)) { () async throws(LabError) -> Bool in
             // Again each time: a process that was just about to join when we looked must not get away.
             try Self.writeKill(group)
-            if Self.removeTree(group) { return }
-            do { try await Task.sleep(for: .milliseconds(10)) } catch { throw .refused("Stopping the processes in \(group) was canceled.") }
+            return Self.removeTree(group)
         }
-        throw .timeout("Processes in \(group) are still running 10 s after they were killed: \(processes(group)).")
+        if isRemoved { return }
+        throw .expired(
+            "Stopping the processes in \(group)",
+            "Processes in \(group) are still running 10 s after they were killed: \(processes(group)).")
     }
 
     private static func writeKill(_ group: String) throws(LabError) {

@@ -1,3 +1,5 @@
+import Executors
+
 /// What a guest says on its serial console, which its QEMU writes to a file.
 public struct GuestConsole: Hashable, Sendable {
     public var path: String
@@ -11,12 +13,8 @@ public struct GuestConsole: Hashable, Sendable {
     ///
     /// - Throws: `LabError.timeout` with the end of what it said instead.
     public func wait(for word: String, seconds: Int = 90) async throws(LabError) {
-        let end = ContinuousClock.now + .seconds(seconds)
-        while !text.contains(word) {
-            guard ContinuousClock.now < end else {
-                throw .timeout("The guest did not print \(word) within \(seconds) s. Last output in \(path): \(text.suffix(600))")
-            }
-            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw .refused("Waiting for the guest was canceled.") }
-        }
+        if await poll(within: .seconds(seconds), every: .milliseconds(100), until: { text.contains(word) }) { return }
+        throw .expired(
+            "Waiting for the guest", "The guest did not print \(word) within \(seconds) s. Last output in \(path): \(text.suffix(600))")
     }
 }

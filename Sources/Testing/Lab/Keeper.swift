@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 
 /// The process that holds a member's namespaces (network, mounts, host name), and the ways into them.
@@ -21,15 +22,14 @@ struct Keeper: Sendable {
             echo $$ >"$0" && cd / && exec unshare --net --mount --uts --propagation private sleep infinity
             """, groups.keeperEntry(member),
         ])
-        for _ in 0..<1_000 {
+        let process = await poll(within: .seconds(10), every: .milliseconds(5)) {
             // `unshare` becomes `sleep` when it is done.
-            if let process = groups.keeper(of: member), Files.text("/proc/\(process)/comm") == "sleep\n" {
-                return try await named(process)
-            }
-            do { try await Task.sleep(for: .milliseconds(5)) } catch { throw .refused("Starting \(member.name) was canceled.") }
+            groups.keeper(of: member).flatMap { Files.text("/proc/\($0)/comm") == "sleep\n" ? $0 : nil }
         }
-        throw .timeout(
-            "The namespaces of \(member.name) were not created within 5 s. Check that the kernel allows network and mount namespaces.")
+        if let process { return try await named(process) }
+        throw .expired(
+            "Starting \(member.name)",
+            "The namespaces of \(member.name) were not created within 10 s. Check that the kernel allows network and mount namespaces.")
     }
 
     /// Gives the network namespace the name that `ip netns` shows. Only for people: the lab finds it by the keeper.

@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 
 /// What can happen to the SAN as a whole, and to a network as a whole.
@@ -16,16 +17,12 @@ extension Lab {
     /// because tgt keeps them in memory.
     public func stopSAN() async throws(LabError) {
         try requireSAN()
-        let end = ContinuousClock.now + .seconds(10)
-        while true {
+        let isStopped = await poll(within: .seconds(10), every: .milliseconds(10)) { () -> Bool in
             let processes = san.processes(named: "tgtd")
-            if processes.isEmpty { return }
             for process in processes { kill(process, SIGKILL) }
-            guard ContinuousClock.now < end else {
-                throw .timeout("tgtd of lab \(folder.prefix) is still running 10 s after it was killed.")
-            }
-            do { try await Task.sleep(for: .milliseconds(10)) } catch { throw .refused("Stopping the SAN was canceled.") }
+            return processes.isEmpty
         }
+        if !isStopped { throw .expired("Stopping the SAN", "tgtd of lab \(folder.prefix) is still running 10 s after it was killed.") }
     }
 
     /// Starts the service again with the same disks; returns when it can be logged in to.

@@ -25,21 +25,12 @@ extension Lab {
                 tokens.append(try await NodeClient(socketPath: node.apiSocket).call(Endpoints.makeToken, body: TokenRequest()).token)
             }
             let client = NodeClient(socketPath: first.apiSocket)
-            let change = try await client.call(
-                Endpoints.createCluster,
-                body: CreateClusterRequest(
-                    name: clusterName, nodes: nodes.map(\.name), tokens: tokens, witness: witness, validation: .skipped))
-            var shown = 0
-            for try await change in try await client.follow(Endpoints.followChange, change.id) {
-                for step in change.steps.dropFirst(shown) { progress("cluster: \(step.text)") }
-                shown = change.steps.count
-                guard let outcome = change.outcome else { continue }
-                guard outcome == .done else { throw LabError.refused(change.message ?? "The cluster was not created.") }
-                progress(change.message ?? "")
-                if LabTimeouts.ofNewClusters == .tolerant { try await LabTimeouts.tolerant.apply(through: first) }
-                return
-            }
-            throw LabError.refused("The node service of \(first.name) stopped reporting the progress of the cluster creation.")
+            let request = CreateClusterRequest(
+                name: clusterName, nodes: nodes.map(\.name), tokens: tokens, witness: witness, validation: .skipped)
+            let change = try await client.wait(for: client.call(Endpoints.createCluster, body: request)) { progress("cluster: \($0)") }
+            guard change.outcome == .done else { throw LabError.refused(change.message ?? "The cluster was not created.") }
+            progress(change.message ?? "")
+            if LabTimeouts.ofNewClusters == .tolerant { try await LabTimeouts.tolerant.apply(through: first) }
         } catch let error as LabError { throw error } catch {
             throw .refused("Cannot create the cluster of lab \(folder.prefix): \(error)")
         }

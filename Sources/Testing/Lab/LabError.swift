@@ -11,6 +11,11 @@ public enum LabError: Error, Hashable, Sendable, CustomStringConvertible {
     /// A file or folder and what is wrong with it.
     case file(path: String, reason: String)
 
+    /// The error for a poll that ended without a result: a cancellation of the activity, or otherwise a timeout with the message.
+    static func expired(_ activity: String, _ message: @autoclosure () -> String) -> LabError {
+        Task.isCancelled ? .refused("\(activity) was canceled.") : .timeout(message())
+    }
+
     public var description: String {
         switch self {
         case .invalid(let sentence), .refused(let sentence), .timeout(let sentence): sentence

@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 
 /// At most one process builds or takes down a lab at a time.
@@ -11,11 +12,12 @@ struct LabLock: ~Copyable {
 
     /// Waits up to a minute for another process to finish its work on the lab.
     static func hold(prefix: String) async throws(LabError) -> LabLock {
-        for _ in 0..<600 {
-            if let socket = try bind(name: "apus-lab/" + prefix) { return LabLock(socket: socket) }
-            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw .refused("Waiting for lab \(prefix) was canceled.") }
+        let socket = try await poll(within: .seconds(60), every: .milliseconds(100)) { () async throws(LabError) -> Int32? in
+            try bind(name: "apus-lab/" + prefix)
         }
-        throw .timeout("Another process has held the lock of lab \(prefix) for a minute. Find it with `ps -C apus`.")
+        if let socket { return LabLock(socket: socket) }
+        throw .expired(
+            "Waiting for lab \(prefix)", "Another process has held the lock of lab \(prefix) for a minute. Find it with `ps -C apus`.")
     }
 
     /// - Returns: nil when another process has the name.

@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 
 /// A node of the lab.
@@ -102,18 +103,14 @@ public struct LabNode: Sendable {
 
     /// Waits until `apusd` answers on its socket.
     public func waitForService(seconds: Int = 30) async throws(LabError) {
-        let end = ContinuousClock.now + .seconds(seconds)
-        while ContinuousClock.now < end {
-            if await ServiceProbe.answers(socket: apiSocket) {
-                // What another release's QEMU can do is nothing for the others.
-                if try system() == nil { KnownFacts.take(from: stateFolder) }
-                return
-            }
-            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw .refused("Waiting for apusd was canceled.") }
+        if await poll(within: .seconds(seconds), every: .milliseconds(100), until: { await ServiceProbe.answers(socket: apiSocket) }) {
+            // What another release's QEMU can do is nothing for the others.
+            if try system() == nil { KnownFacts.take(from: stateFolder) }
+            return
         }
         let last = (Files.text(serviceLog) ?? "").split(separator: "\n").suffix(3).map { "\n  " + $0 }.joined()
         let lines = last.isEmpty ? "The log is empty." : "Last lines:\(last)"
-        throw .timeout("apusd on \(name) did not respond within \(seconds) s. Its log is \(serviceLog). \(lines)")
+        throw .expired("Waiting for apusd", "apusd on \(name) did not respond within \(seconds) s. Its log is \(serviceLog). \(lines)")
     }
 
     /// Pulls the node's plug in one network.

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import NodeClient
 
 /// The timeouts with which a lab's cluster detects the failure of a node.
@@ -19,9 +20,8 @@ public enum LabTimeouts: Sendable {
         let client = NodeClient(socketPath: node.apiSocket).waiting(.seconds(60))
         do {
             // A new cluster accepts the settings once all nodes have reported their configuration level.
-            let deadline = ContinuousClock.now + .seconds(60)
-            while try await client.clusterStatus().heartbeatTimeoutMilliseconds == nil, ContinuousClock.now < deadline {
-                try await Task.sleep(for: .milliseconds(100))
+            try await poll(within: .seconds(60), every: .milliseconds(100)) {
+                try await client.clusterStatus().heartbeatTimeoutMilliseconds != nil
             }
             _ = try await client.call(Endpoints.setQuorum, body: request)
             await client.close()

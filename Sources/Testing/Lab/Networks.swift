@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 
 /// The lab's networks: a bridge for each in the switches' namespace, and a pair of virtual interfaces for each plug.
@@ -151,22 +152,21 @@ struct Networks: Sendable {
 
     /// Waits until plugs have a link at both ends, and pass frames on.
     private func waitForLinks(_ keeper: Keeper, _ networks: [LabNetwork], isForwarding: Bool = true) async throws(LabError) {
-        let end = ContinuousClock.now + .seconds(10)
-        while true {
+        var missing = networks
+        try await poll(within: .seconds(10), every: .milliseconds(20)) { () async throws(LabError) -> Bool in
             let ready = Set(try await links(of: switches).filter { $0.isUp && ($0.forwards || !isForwarding) }.map(\.ifname))
             // An interface that somebody set down inside is meant to be down.
             let waiting = Set(
                 try await links(of: keeper).filter { $0.flags.contains("UP") && !($0.isUp && ($0.forwards || !isForwarding)) }.map(\.ifname)
             )
-            let missing = networks.filter { !ready.contains(Self.port(keeper.member, $0)) || waiting.contains($0.interface) }
-            if missing.isEmpty { return }
-            guard ContinuousClock.now < end else {
-                let names = missing.map(\.rawValue).joined(separator: ", ")
-                throw .timeout(
-                    "\(keeper.member.name) has no link after 10 s on these networks: \(names). Check that the peer interface is up.")
-            }
-            do { try await Task.sleep(for: .milliseconds(20)) } catch { throw .refused("Waiting for a link was canceled.") }
+            missing = networks.filter { !ready.contains(Self.port(keeper.member, $0)) || waiting.contains($0.interface) }
+            return missing.isEmpty
         }
+        if missing.isEmpty { return }
+        let names = missing.map(\.rawValue).joined(separator: ", ")
+        throw .expired(
+            "Waiting for a link",
+            "\(keeper.member.name) has no link after 10 s on these networks: \(names). Check that the peer interface is up.")
     }
 
     /// The ports that are cut, for instance `n1-storage`.

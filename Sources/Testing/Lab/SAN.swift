@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 
 /// The lab's SAN: one iSCSI target of tgt, with CHAP and a list of initiators, and disks of known identity.
@@ -73,12 +74,13 @@ struct SAN: Sendable {
     }
 
     private func waitForDaemon() async throws(LabError) {
-        for _ in 0..<250 {
-            let result = try await Command.run(try keeper.entering(["tgtadm", "--lld", "iscsi", "--mode", "sys", "--op", "show"]))
-            if result.isSuccess { return }
-            do { try await Task.sleep(for: .milliseconds(20)) } catch { throw .refused("Starting the SAN was canceled.") }
+        let command = try keeper.entering(["tgtadm", "--lld", "iscsi", "--mode", "sys", "--op", "show"])
+        let responds = try await poll(within: .seconds(15), every: .milliseconds(20)) { () async throws(LabError) -> Bool in
+            try await Command.run(command).isSuccess
         }
-        throw .timeout("tgtd did not respond within 5 s. Its log ends with: \(String((Files.text(folder.tgtdLog) ?? "").suffix(500)))")
+        if responds { return }
+        let log = (Files.text(folder.tgtdLog) ?? "").suffix(500)
+        throw .expired("Starting the SAN", "tgtd did not respond within 15 s. Its log ends with: \(log)")
     }
 }
 

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Lab
 
@@ -61,10 +62,8 @@ struct CephFailoverBench: Sendable {
         guard hosts.count == 1, let victim = hosts.first else { throw BenchError("QEMU runs on \(hosts.count) nodes instead of one.") }
         let start = MonotonicTime.now
         try await victim.powerOff()
-        while hosts.isEmpty {
-            guard MonotonicTime.now < start + 120 else { throw BenchError("The VM of \(victim.name) did not fail over within 120 s.") }
-            try await Task.sleep(for: .milliseconds(10))
-        }
+        let timeout = BenchError("The VM of \(victim.name) did not fail over within 120 s.")
+        try await poll(within: .seconds(120), every: .milliseconds(10), else: timeout) { !hosts.isEmpty }
         return MonotonicTime.now - start
     }
 

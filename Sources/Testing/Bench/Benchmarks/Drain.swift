@@ -56,7 +56,7 @@ extension Bench {
         }
         let cpuPercent = try CPUTimes().usage(since: cpuBefore)
         var records: [MigrationRecord] = []
-        try await poll("all migrations of the drain have a record") {
+        try await waitUntil("all migrations of the drain have a record") {
             let migrations = try await client.ownMigrations().filter { !known.contains($0.id) }
             records = migrations.compactMap(\.record)
             return records.count == migrations.count

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Lab
 import NodeClient
@@ -127,15 +128,15 @@ struct FailoverBench: Sendable {
 
     /// - Returns: When the node said for the first time that it may act without the other one.
     private func open(_ client: NodeClient, without victim: NodeName) async throws -> Double {
-        let end = MonotonicTime.now + 60
         var last = ""
-        while MonotonicTime.now < end {
+        try await poll(
+            within: .seconds(60), every: .milliseconds(5), else: BenchError("The surviving node has no quorum after 60 s: \(last)")
+        ) { () -> Bool in
             let report = try await client.clusterStatus()
-            if report.isOpen, report.nodes.contains(where: { $0.name == victim && !$0.isPresent }) { return MonotonicTime.now }
             last = report.configuration
-            try await Task.sleep(for: .milliseconds(5))
+            return report.isOpen && report.nodes.contains { $0.name == victim && !$0.isPresent }
         }
-        throw BenchError("The surviving node has no quorum after 60 s: \(last)")
+        return MonotonicTime.now
     }
 }
 

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Lab
 import NodeClient
@@ -59,11 +60,8 @@ struct LargeClusterBench: Sendable {
 
     /// Repeats a list request until the reply is complete. A node omits peers that respond late.
     private func requireList(_ expected: Int, _ noun: String, count: () async throws -> Int) async throws {
-        let deadline = ContinuousClock.now + .seconds(60)
-        while try await count() != expected {
-            guard ContinuousClock.now < deadline else { throw BenchError("The list does not contain \(expected) \(noun) after 60 s.") }
-            try await Task.sleep(for: .milliseconds(200))
-        }
+        let timeout = BenchError("The list does not contain \(expected) \(noun) after 60 s.")
+        try await poll(within: .seconds(60), every: .milliseconds(200), else: timeout) { try await count() == expected }
     }
 
     /// Measures a node that owns many stopped VMs.

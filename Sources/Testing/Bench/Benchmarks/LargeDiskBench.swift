@@ -84,7 +84,7 @@ struct LargeDiskBench: Sendable {
         let (sender, receiver, client) = (try sites.hq.node("n1"), try sites.dr.node("n1"), settings.tools.client)
         let ports = (5_001...5_008).map { ["--port", String($0)] }
         let sinks = try ports.map { try receiver.start([client, "sink"] + $0, seconds: 60) }
-        try await poll("the sinks listen") {
+        try await waitUntil("the sinks listen") {
             try await receiver.member.check(["ss", "-Htln"]).matches(of: /:500[1-8]\s/).count == ports.count
         }
         let before = try await sites.link.sentBytes(from: .hq)

@@ -96,9 +96,9 @@ struct LargeDiskLab: Sendable {
         try await apus("backup add bench \(vm) --to \(repository) --no-verify")
         let cost = try await measure(at: [sites.hq]) {
             try await apus("backup run bench --detach")
-            try await poll("the backup ends", seconds: 1_800) { try await run()?.leftCount == 0 }
+            try await waitUntil("the backup ends", seconds: 1_800) { try await run()?.leftCount == 0 }
         }
-        try await poll("the backup run ends", seconds: 1_800) { try await run()?.endedAt != nil }
+        try await waitUntil("the backup run ends", seconds: 1_800) { try await run()?.endedAt != nil }
         guard text(node.serviceLog)?.contains("backup completed") == true, try await directoryBytes(repository) >= disk.dataBytes else {
             throw BenchError("The backup is incomplete: \(try await sites.hq.apus(["backup", "show", "bench"]))")
         }

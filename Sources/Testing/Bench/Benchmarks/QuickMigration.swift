@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import Lab
 
@@ -59,12 +60,13 @@ extension Bench {
         let sink = try receiver.start([client, "sink"], seconds: 30)
         guard let address = receiver.address(on: .migration) else { throw BenchError("\(destination) has no migration address.") }
         // Until it listens: a connection that is refused is tried again.
-        var sent = try await apus.lab.node(source).exec([client, "stream", address, "--seconds", "\(seconds)"], seconds: 20)
-        for _ in 0..<20 where !sent.isSuccess {
-            try await Task.sleep(for: .milliseconds(100))
-            sent = try await apus.lab.node(source).exec([client, "stream", address, "--seconds", "\(seconds)"], seconds: 20)
+        var errors = ""
+        try await poll(within: .seconds(20), every: .milliseconds(100), else: BenchError("The line rate cannot be measured: \(errors)")) {
+            () -> Bool in
+            let sent = try await apus.lab.node(source).exec([client, "stream", address, "--seconds", "\(seconds)"], seconds: 20)
+            errors = sent.errors
+            return sent.isSuccess
         }
-        guard sent.isSuccess else { throw BenchError("The line rate cannot be measured: \(sent.errors)") }
         // The last line; the first says that it listens.
         var result = try await sink.result()
         result.output = result.output.split(separator: "\n").last.map(String.init) ?? ""

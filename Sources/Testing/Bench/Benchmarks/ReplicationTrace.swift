@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Lab
 import NodeClient
@@ -43,19 +44,18 @@ struct ReplicationTrace {
 
     private mutating func recordPoint(after time: Date) async throws {
         let client = NodeClient(socketPath: try lab.dr.node("n1").apiSocket)
-        for _ in 0..<300 {
+        let point = try await poll(within: .seconds(300), every: .seconds(1)) { () async throws -> RecoveryPoint? in
             guard let blocks = console.text.suffix(3_000).matches(of: /CHURN (\d+)\s/).last.flatMap({ Double($0.1) }) else {
                 throw BenchError("The guest has stopped writing: \(console.text.suffix(300))")
             }
             writes.append((Date(), blocks))
-            let listed = try await client.call(Endpoints.recoveryPoints, VMName(GuestShape.name))
-            if let point = listed.first(where: { $0.capturedAt > time }) {
-                let bytes = try await lab.link.sentBytes(from: .hq)
-                points.append((point, bytes))
-                return await client.close()
-            }
-            try await Task.sleep(for: .seconds(1))
+            return try await client.call(Endpoints.recoveryPoints, VMName(GuestShape.name)).first { $0.capturedAt > time }
         }
-        throw BenchError("dr received no recovery point for five minutes: \(try await lab.hq.apus(["replica", "list"]))")
+        guard let point else {
+            throw BenchError("dr received no recovery point for five minutes: \(try await lab.hq.apus(["replica", "list"]))")
+        }
+        let bytes = try await lab.link.sentBytes(from: .hq)
+        points.append((point, bytes))
+        await client.close()
     }
 }

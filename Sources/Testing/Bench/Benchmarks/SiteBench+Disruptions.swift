@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Lab
 import NodeClient
@@ -32,16 +33,15 @@ extension SiteBench {
             let (san, address) = (lab.hq.san, LabNetwork.sanAddress + ":8123")
             let server = try san.start(["rclone", "serve", "restic", "--addr", address, "--rc", "--rc-no-auth", folder], seconds: 3_600)
             defer { server.terminate() }
-            try await poll("the backup server listens") { try await san.check(["ss", "-Htln"]).contains(address) }
+            try await waitUntil("the backup server listens") { try await san.check(["ss", "-Htln"]).contains(address) }
             try await lab.hq.apus(["backup", "add", "bench", GuestShape.name, "--to", "rest:http://\(address)/apus", "--no-verify"])
             try await san.check(["rclone", "rc", "core/bwlimit", "rate=1M"])
             async let backup = lab.hq.apus(["backup", "run", "bench"], seconds: 1_800)
             var age = 0.0
             for minute in 1...10 {
-                let (end, blocks) = (ContinuousClock.now + .seconds(60), console.churnedBlocks)
-                while ContinuousClock.now < end {
+                let blocks = console.churnedBlocks
+                for await _ in ticks(every: .seconds(1), startsNow: true).prefix(60) {
                     age = max(age, try await -newestPointTime().timeIntervalSinceNow)
-                    try await Task.sleep(for: .seconds(1))
                 }
                 guard console.churnedBlocks > blocks else { throw BenchError("The guest has stopped writing: \(console.text.suffix(300))") }
                 settings.progress("\(name) \(minute)/10: \(shortNumber(age)) s")
@@ -62,16 +62,16 @@ extension SiteBench {
     private func cycleMegabytes(_ console: GuestConsole, cutsAtMiB: [UInt64]) async throws -> Double {
         let (vm, stale) = (try VMName(GuestShape.name), console.churnedBlocks)
         try await hq.setPaused(false, on: "n1")
-        try await poll("the guest writes") { console.churnedBlocks > stale }
+        try await waitUntil("the guest writes") { console.churnedBlocks > stale }
         let end = console.churnedBlocks + 16_384
-        try await poll("the guest has rewritten its disk", seconds: 900) { console.churnedBlocks >= end }
+        try await waitUntil("the guest has rewritten its disk", seconds: 900) { console.churnedBlocks >= end }
         try await hq.setPaused(true, on: "n1")
 
         let previous = try await newestPointTime()
         let before = try await lab.link.sentBytes(from: .hq)
         async let cycle: Void = syncUntilSuccess()
         for mebibytes in cutsAtMiB {
-            try await poll("the cycle has sent \(mebibytes) MiB", seconds: 600) {
+            try await waitUntil("the cycle has sent \(mebibytes) MiB", seconds: 600) {
                 try await lab.link.sentBytes(from: .hq) - before >= mebibytes << 20
             }
             try await lab.link.cut()
@@ -89,15 +89,8 @@ extension SiteBench {
 
     /// An outage makes `apus replica sync` fail.
     private func syncUntilSuccess() async throws {
-        let deadline = ContinuousClock.now + .seconds(900)
-        while true {
-            do {
-                try await lab.hq.apus(["replica", "sync", GuestShape.name], seconds: 900)
-                return
-            } catch {
-                guard ContinuousClock.now < deadline else { throw error }
-                try await Task.sleep(for: .seconds(1))
-            }
+        _ = try await retry(within: .seconds(900), every: .seconds(1)) {
+            try await lab.hq.apus(["replica", "sync", GuestShape.name], seconds: 900)
         }
     }
 

@@ -124,7 +124,7 @@ struct SiteBench: Sendable {
             seconds.append(
                 try await timed {
                     try await lab.dr.apus(["replica", "failover", vm.rawValue, "--yes"] + (keepsPoints ? [] : ["--commit"]))
-                    try await poll("\(vm) runs at dr") { try await dr.machine(vm).state == .running }
+                    try await waitUntil("\(vm) runs at dr") { try await dr.machine(vm).state == .running }
                 })
             settings.progress("\(name) \(run)/\(settings.runs): \(shortNumber(seconds[run - 1])) s")
             let isUncommitted = try await dr.call(Endpoints.replicas).contains { $0.name == vm && $0.uncommittedFailover != nil }

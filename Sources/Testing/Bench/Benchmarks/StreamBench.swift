@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import Logging
 import NodeIdentity
@@ -85,12 +86,13 @@ struct StreamBench: Sendable {
         }
         let began = ContinuousClock.now
         try await source.monitor.execute(.migrate(to: way))
-        let end = ContinuousClock.now + .seconds(300)
-        var state = try await source.monitor.execute(.queryMigrate)
-        while !state.status.isFinal, ContinuousClock.now < end {
-            try await Task.sleep(for: .milliseconds(20))
-            state = try await source.monitor.execute(.queryMigrate)
-        }
+        let timeout = BenchError("QEMU did not send its memory within 300 s.")
+        let state = try await poll(
+            within: .seconds(300), every: .milliseconds(20), else: timeout,
+            for: {
+                let state = try await source.monitor.execute(.queryMigrate)
+                return state.status.isFinal ? state : nil
+            })
         guard state.status == .completed, let bytes = state.memory?.transferredBytes else {
             throw BenchError("QEMU did not send its memory: \(state.status.name) \(state.errorText ?? "")")
         }
@@ -99,10 +101,8 @@ struct StreamBench: Sendable {
         var milliseconds = 0.0
         if connections != nil {
             for machine in [source, destination] {
-                while MemoryStreams.words(in: machine.folder) == nil, ContinuousClock.now < end {
-                    try await Task.sleep(for: .milliseconds(5))
-                }
-                let words = MemoryStreams.words(in: machine.folder)?.split(separator: " ") ?? []
+                let report = await poll(within: .seconds(300), every: .milliseconds(5)) { MemoryStreams.words(in: machine.folder) }
+                let words = report?.split(separator: " ") ?? []
                 guard let taken = words.dropLast().last.flatMap({ Double($0) }) else {
                     throw BenchError("A relay did not report its measurement.")
                 }

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Lab
 import NodeClient
@@ -29,14 +30,12 @@ struct ClusterSide: Sendable {
 
     /// Returns when every node sees every other one, may change things, has its vote, and knows who holds the witness, if there is one.
     func waitUntilWhole(seconds: Int = 60) async throws {
-        let end = ContinuousClock.now + .seconds(seconds)
         var last = "nothing"
-        while ContinuousClock.now < end {
+        var timeout: BenchError { BenchError("The cluster is not healthy after \(seconds) s: \(last)") }
+        try await poll(within: .seconds(seconds), every: .milliseconds(200), else: timeout) { () -> Bool in
             last = try await whatIsMissing()
-            if last.isEmpty { return }
-            try await Task.sleep(for: .milliseconds(200))
+            return last.isEmpty
         }
-        throw BenchError("The cluster is not healthy after \(seconds) s: \(last)")
     }
 
     private func whatIsMissing() async throws -> String {

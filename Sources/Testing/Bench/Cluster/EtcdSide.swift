@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import Lab
 
@@ -54,24 +55,18 @@ struct EtcdSide: Sendable {
     /// - Returns: The name of the node whose member leads.
     private static func leader(of lab: Lab) async throws -> String {
         let endpoints = lab.nodes.map { url($0, 2379) }.joined(separator: ",")
-        let end = ContinuousClock.now + .seconds(30)
-        var said = ""
-        while ContinuousClock.now < end {
-            let words = ["env", "ETCDCTL_API=3", "etcdctl", "--endpoints", endpoints, "endpoint", "status", "-w", "json"]
+        let words = ["env", "ETCDCTL_API=3", "etcdctl", "--endpoints", endpoints, "endpoint", "status", "-w", "json"]
+        var errors = ""
+        var timeout: BenchError { BenchError("etcd has no leader after 30 s: \(errors)") }
+        return try await poll(within: .seconds(30), every: .milliseconds(300), else: timeout) { () -> String? in
             let result = try await lab.node("n1").exec(words, seconds: 10)
-            said = result.errors
-            if result.isSuccess {
-                let statuses: [EndpointStatus] = try decode(result, "etcdctl endpoint status")
-                let leaders = statuses.filter { $0.status.leader != 0 && $0.status.leader == $0.status.header.memberID }
-                if statuses.count == lab.nodes.count, let leader = leaders.first?.endpoint,
-                    let node = lab.nodes.first(where: { url($0, 2379) == leader })
-                {
-                    return node.name.rawValue
-                }
-            }
-            try await Task.sleep(for: .milliseconds(300))
+            errors = result.errors
+            guard result.isSuccess else { return nil }
+            let statuses: [EndpointStatus] = try decode(result, "etcdctl endpoint status")
+            let leader = statuses.first { $0.status.leader != 0 && $0.status.leader == $0.status.header.memberID }
+            guard statuses.count == lab.nodes.count else { return nil }
+            return lab.nodes.first { url($0, 2379) == leader?.endpoint }?.name.rawValue
         }
-        throw BenchError("etcd has no leader after 30 s: \(said)")
     }
 
     /// Writers beside the leader, which answers soonest.

@@ -7,8 +7,7 @@ extension NodeClient {
     ///
     /// - Throws: ``BenchError`` when it ends in another way.
     func awaitEnd(of change: ClusterChange) async throws {
-        var last = change
-        for try await now in try await follow(Endpoints.followChange, change.id) { last = now }
+        let last = try await wait(for: change)
         guard last.outcome == .done else { throw BenchError("\(last.kind.rawValue) \(last.subject): \(last.message ?? "did not finish")") }
     }
 }

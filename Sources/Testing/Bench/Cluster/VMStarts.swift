@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import Lab
 
@@ -19,7 +20,7 @@ struct VMStarts: Sendable {
         var (firstProcess, firstRunning): (Double?, Double?)
         var vcpus: [Int32: String] = [:]
         var running: Set<Int32> = []
-        while MonotonicTime.now < start + 60 {
+        func runningCount() -> Int {
             for process in node.member.processes(named: "qemu-system-x86_64") where !running.contains(process) {
                 firstProcess = firstProcess ?? MonotonicTime.now - start
                 vcpus[process] = vcpus[process] ?? vcpuThread(of: process)
@@ -29,13 +30,17 @@ struct VMStarts: Sendable {
                 running.insert(process)
                 firstRunning = firstRunning ?? MonotonicTime.now - start
             }
-            if let firstProcess, let firstRunning, running.count >= count {
-                return VMStarts(firstProcess: firstProcess, firstRunning: firstRunning, lastRunning: MonotonicTime.now - start)
-            }
-            // The later starts need less precision, and the polling takes CPU time from them.
-            try await Task.sleep(for: .milliseconds(firstRunning == nil ? 5 : 50))
+            return running.count
         }
-        throw BenchError("Only \(running.count) of \(count) VMs were running on \(node.name) after 60 s.")
+        // The later starts need less precision, and the polling takes CPU time from them.
+        for (expected, milliseconds) in [(1, 5), (count, 50)] {
+            var timeout: BenchError { BenchError("Only \(running.count) of \(count) VMs were running on \(node.name) after 60 s.") }
+            try await poll(within: .seconds(start + 60 - MonotonicTime.now), every: .milliseconds(milliseconds), else: timeout) {
+                runningCount() >= expected
+            }
+        }
+        let last = MonotonicTime.now - start
+        return VMStarts(firstProcess: firstProcess ?? last, firstRunning: firstRunning ?? last, lastRunning: last)
     }
 
     /// Returns the directory of a vCPU thread in `/proc`, or nil if the process has none or has exited.

@@ -56,7 +56,7 @@ struct ApusSide: Side {
         try await console.wait(for: shape.readySign)
         guard shape.adapterModel != .virtio else { return }
         // An emulated adapter negotiates its link for some seconds.
-        try await poll("the guest responds") { try await lab.guestResponds(at: GuestShape.address) }
+        try await waitUntil("the guest responds") { try await lab.guestResponds(at: GuestShape.address) }
     }
 
     func scanMemory(_ route: Route) async throws {
@@ -65,16 +65,16 @@ struct ApusSide: Side {
         let order = MigrationOrder(vm: name, destination: try NodeName(route.destination), kind: .live, bandwidthBitsPerSecond: 8_000_000)
         let id = try await client.startMigration(order).id
         var progress: MigrationProgress? { get async throws { try await client.migrations().first { $0.id == id }?.progress } }
-        try await poll("the warm-up migration of Apus sends memory") { try await progress?.transferredBytes ?? 0 > 0 }
+        try await waitUntil("the warm-up migration of Apus sends memory") { try await progress?.transferredBytes ?? 0 > 0 }
         _ = try await client.cancelMigration(of: name)
-        try await poll("the warm-up migration of Apus is cancelled") { try await progress?.phase == .cancelled }
+        try await waitUntil("the warm-up migration of Apus is cancelled") { try await progress?.phase == .cancelled }
         try await waitUntilReleased(by: route.destination)
     }
 
     /// Waits until a node has cleaned up after a VM that left it. Until then, the node rejects that VM.
     func waitUntilReleased(_ vm: String = GuestShape.name, by node: String) async throws {
         let client = try client(node)
-        try await poll("\(node) has released \(vm)") { try await !client.ownMachines().contains { $0.machine.name.rawValue == vm } }
+        try await waitUntil("\(node) has released \(vm)") { try await !client.ownMachines().contains { $0.machine.name.rawValue == vm } }
     }
 
     func move(_ guest: GuestShape, _ route: Route) async throws -> Move {
@@ -98,7 +98,7 @@ struct ApusSide: Side {
     /// Reads the time of a QEMU event, in microseconds, from the log of a node. The nodes of a lab share one clock.
     private func timestamp(_ field: String, of migration: UUID, on node: String) async throws -> Double {
         var time: Double?
-        try await poll("the log of \(node) has \(field) for migration \(migration)", seconds: 10) {
+        try await waitUntil("the log of \(node) has \(field) for migration \(migration)", seconds: 10) {
             let log = try String(contentsOfFile: lab.node(node).serviceLog, encoding: .utf8)
             let lines = log.utf8.split(separator: UInt8(ascii: "\n")).reversed().lazy.map { String(decoding: $0, as: UTF8.self) }
             let line = lines.first { $0.contains(field + "=") && $0.contains(migration.uuidString) }

@@ -1,3 +1,4 @@
+import Executors
 import Lab
 
 /// The two nodes of a migration.
@@ -95,13 +96,10 @@ func withPausedGuests(_ guest: GuestShape, _ ours: some Side, _ peer: some Side,
     }
 }
 
-/// Waits until a condition holds.
-func poll(_ description: String, seconds: Int = 30, until condition: () async throws -> Bool) async throws {
-    let deadline = ContinuousClock.now + .seconds(seconds)
-    while try await !condition() {
-        guard ContinuousClock.now < deadline else { throw BenchError("Timed out waiting until \(description).") }
-        try await Task.sleep(for: .milliseconds(50))
-    }
+/// Waits until a condition holds, and otherwise fails with its description.
+func waitUntil(_ description: String, seconds: Int = 30, _ condition: () async throws -> Bool) async throws {
+    let timeout = BenchError("Timed out waiting until \(description).")
+    try await poll(within: .seconds(seconds), every: .milliseconds(50), else: timeout) { try await condition() }
 }
 
 /// Returns the duration of `work` in seconds.

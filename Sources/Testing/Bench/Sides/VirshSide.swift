@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import Lab
 
@@ -83,16 +84,14 @@ struct VirshSide: Side {
     }
 
     private static func waitForLibvirt(_ node: LabNode, _ hypervisor: Hypervisor) async throws {
-        let end = ContinuousClock.now + .seconds(60)
-        var said = ""
-        while ContinuousClock.now < end {
-            let options = ["--machine", "q35", "--virttype", hypervisor.domainType, "--emulatorbin", hypervisor.emulator]
+        let options = ["--machine", "q35", "--virttype", hypervisor.domainType, "--emulatorbin", hypervisor.emulator]
+        var errors = ""
+        var timeout: BenchError { BenchError("libvirtd on \(node.name) did not respond within 60 s: \(errors)") }
+        try await poll(within: .seconds(60), every: .milliseconds(300), else: timeout) { () -> Bool in
             let result = try await node.exec(["virsh", "-q", "domcapabilities"] + options, seconds: 20)
-            if result.isSuccess { return }
-            said = result.errors
-            try await Task.sleep(for: .milliseconds(300))
+            errors = result.errors
+            return result.isSuccess
         }
-        throw BenchError("libvirtd on \(node.name) did not respond within 60 s: \(said)")
     }
 
     /// libvirt stores the password or key of a disk separately from the domain.
@@ -140,7 +139,7 @@ struct VirshSide: Side {
         let source = try lab.node(route.source)
         // In MiB per second.
         let migration = try source.start(["virsh", "-q"] + migrateArguments(route) + ["--bandwidth", "1"], seconds: 60)
-        try await poll("the warm-up migration of libvirt sends memory") {
+        try await waitUntil("the warm-up migration of libvirt sends memory") {
             let statistics = try await Self.virsh(source, ["domjobinfo", GuestShape.name, "--rawstats"])
             return statistics.contains(#/memory_processed: *[1-9]/#)
         }
