@@ -169,7 +169,7 @@ let package = Package(
         // The files of `apus apply` and `apus export`.
         library("API/Manifests", ["ApplyRules", "ClusterAPI", "ClusterModel", "VMDefinitions", yams]),
         // Machines of other products: what they become here.
-        library("API/VMImport", ["Checksums", "ClusterModel", "SourceHosts", "TarArchives", "VMDefinitions"]),
+        library("API/VMImport", ["Checksums", "ClusterAPI", "ClusterModel", "SourceHosts", "TarArchives", "VMDefinitions"]),
         library("API/ValidationReport", ["ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "Validation"]),
         library(
             "API/NodeClient",

@@ -1,3 +1,4 @@
+public import ClusterAPI
 public import ClusterModel
 
 /// What a machine of another product becomes here.
@@ -33,11 +34,11 @@ public struct ImportedMachine: Hashable, Sendable, Encodable {
         self.networks = networks
     }
 
-    /// The definition in which each disk with an image has size 0. The disk then gets the size of its image, which may have grown.
-    public var definitionWithoutImageSizes: VMDefinition {
-        var result = definition
-        for index in result.disks.indices where images[result.disks[index].name] != nil { result.disks[index].byteCount = 0 }
-        return result
+    /// The request that creates the VM from its images. Each disk gets the size of its image, which may have grown.
+    public func creationRequest(volume: String?) -> CreateMachineRequest {
+        var unsized = definition
+        for index in unsized.disks.indices where images[unsized.disks[index].name] != nil { unsized.disks[index].byteCount = 0 }
+        return CreateMachineRequest(definition: unsized, volume: volume, images: images, originals: originals)
     }
 }
 
@@ -68,6 +69,14 @@ public struct ImportChoices: Hashable, Sendable {
     /// Whether ``images`` are files of another host.
     public var imagesAreElsewhere = false
     public init() {}
+
+    /// Takes the settings of a request, whether the CLI or the node converts the VM.
+    public init(_ request: ImportRequest, level: Int) {
+        (name, memoryMiB, vcpus, self.level) = (request.name, request.memoryMiB, request.vcpus, level)
+        (firmware, secureBoot, tpm) = (request.firmware.map { $0 == .uefi ? .uefi : .bios }, request.secureBoot, request.tpm)
+        (diskBus, isThin, adapterModel) = (request.diskBus, request.isThin == true, request.adapterModel)
+        (bridges, otherBridge) = (request.bridges ?? [:], request.defaultBridge)
+    }
 }
 
 /// Why nothing was made of a file: what is the matter with it, and what to do.

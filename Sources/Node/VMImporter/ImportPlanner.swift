@@ -55,19 +55,12 @@ struct ImportPlanner: Sendable {
         guard request.isWarm != true else {
             throw APIError(.invalid, "A warm import needs a libvirt or Proxmox VE host. Specify ssh://USER@HOST/VM.", node: node)
         }
-        let machine = try await convert(request.source, in: LocalFiles(), request)
-        var plan = Plan(.file, machine, request)
-        (plan.creation.images, plan.creation.originals) = (machine.images, machine.originals)
-        return plan
+        return Plan(.file, try await convert(request.source, in: LocalFiles(), request), request)
     }
 
     private func convert(_ path: String, in files: some SourceFiles, _ request: ImportRequest) async throws -> ImportedMachine {
-        var choices = ImportChoices()
-        (choices.name, choices.memoryMiB, choices.vcpus) = (request.name, request.memoryMiB, request.vcpus)
-        (choices.diskBus, choices.adapterModel) = (request.diskBus, request.adapterModel)
-        choices.firmware = request.firmware.map { $0 == .uefi ? .uefi : .bios }
-        (choices.secureBoot, choices.tpm, choices.level) = (request.secureBoot, request.tpm, await level())
-        (choices.otherBridge, choices.isThin) = (request.defaultBridge, request.isThin == true)
+        var choices = ImportChoices(request, level: await level())
+        choices.bridges = [:]
         let unmapped = try MachineImport.machine(at: path, in: files, choices: choices)
         // Clients send one mapping for several VMs.
         choices.bridges = (request.bridges ?? [:]).filter { unmapped.networks.contains($0.key) }
@@ -85,9 +78,11 @@ extension ImportPlanner.Plan {
             let network = ImportNetwork(name: name, bridge: adapter.link)
             if !preview.networks.contains(network) { preview.networks.append(network) }
         }
+        var creation = machine.creationRequest(volume: request.volume)
+        // The job copies the disks of a source host itself.
+        if kind != .file { (creation.images, creation.originals) = (nil, nil) }
         // A cutover starts the VM on the node that it has checked.
-        let creation = CreateMachineRequest(
-            definition: machine.definitionWithoutImageSizes, volume: request.volume, startsOnBestNode: kind == .warm ? nil : true)
+        if kind != .warm { creation.startsOnBestNode = true }
         self.init(kind: kind, preview: preview, creation: creation)
     }
 }

@@ -23,7 +23,7 @@ extension ImportMachine {
     func runOnNode(from vm: SourceVM?, asking client: NodeClient) async throws -> Bool {
         let isRequired = needsJob || (vm != nil && connection.node != nil)
         guard !needsLocalFiles, isRequired || (vm != nil && !dryRun) else { return false }
-        let request = try request(source: vm?.address ?? connection.pathOnNode(file))
+        let request = request(source: try vm?.address ?? connection.pathOnNode(file))
         let running: ImportStatus?
         var preview: ImportPreview?
         do {
@@ -45,16 +45,6 @@ extension ImportMachine {
     private func isRepeated(_ status: ImportStatus, by request: ImportRequest) -> Bool {
         guard !dryRun, !status.phase.isFinal, status.phase != .canceling else { return false }
         return status.source == request.source && status.isWarm == warm && (name == nil || name == status.name)
-    }
-
-    private func request(source: String) throws -> ImportRequest {
-        let choices = try choices()
-        var request = ImportRequest(source: source)
-        (request.isWarm, request.name, request.memoryMiB, request.vcpus) = (warm, name, memory, vcpus)
-        (request.firmware, request.diskBus, request.adapterModel) = (firmware, diskBus, adapterModel)
-        (request.secureBoot, request.tpm, request.isThin) = (secureBoot, tpm, thin ? true : nil)
-        (request.bridges, request.defaultBridge, request.volume) = (choices.bridges, choices.otherBridge, volume)
-        return request
     }
 
     private func preview(_ request: ImportRequest, on host: SourceHost?, asking client: NodeClient) async throws -> ImportPreview {

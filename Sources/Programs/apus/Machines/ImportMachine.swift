@@ -97,7 +97,7 @@ struct ImportMachine: RemoteCommand {
         if try await runOnNode(from: source, asking: client) { return }
         if let source { return try await run(from: source, at: level, asking: client) }
         let path = URL(fileURLWithPath: file).path
-        var machine = try Self.machine(at: path, in: LocalFiles(), try choices(at: level))
+        var machine = try convert(path, in: LocalFiles(), at: level)
         if connection.node != nil {
             // Another node opens its own files, whatever lies here under the same path.
             forget(found(machine), of: &machine) {
@@ -105,13 +105,7 @@ struct ImportMachine: RemoteCommand {
             }
         }
         guard try await approve(machine, from: path, asking: client) else { return }
-        try await create(from: machine, asking: client)
-    }
-
-    private static func machine(at path: String, in files: some SourceFiles, _ choices: ImportChoices) throws -> ImportedMachine {
-        do { return try MachineImport.machine(at: path, in: files, choices: choices) } catch {
-            throw CommandFailure(message: ImportPlan.visible(error.description))
-        }
+        try await create(machine.creationRequest(volume: volume), asking: client)
     }
 
     /// Shows the plan of any import, checks it, and asks for confirmation.
@@ -152,7 +146,7 @@ struct ImportMachine: RemoteCommand {
             )
         }
         let found = try await host.describe()
-        var machine = try Self.machine(at: found.path, in: found.files, try choices(at: level))
+        var machine = try convert(found.path, in: found.files, at: level)
         let remote = self.found(machine)
         for (name, path) in remote.sorted(by: { $0.key < $1.key }) where found.files.entries[path]?.change.isEmpty == true {
             let message =
@@ -187,7 +181,7 @@ struct ImportMachine: RemoteCommand {
                     return file
                 })
         }
-        try await create(from: machine, asking: client)
+        try await create(machine.creationRequest(volume: volume), asking: client)
         fetch.discard()
     }
 
@@ -220,36 +214,34 @@ struct ImportMachine: RemoteCommand {
         }
     }
 
-    private func create(from machine: ImportedMachine, asking client: NodeClient) async throws {
-        let request = CreateMachineRequest(
-            definition: machine.definitionWithoutImageSizes, volume: volume, images: machine.images, originals: machine.originals)
-        try await create(request, asking: client)
-    }
-
-    func choices(at level: Int = ClusterCoding.version) throws -> ImportChoices {
-        var choices = ImportChoices()
-        (choices.secureBoot, choices.tpm, choices.level) = (secureBoot, tpm, level)
-        choices.name = name
-        choices.memoryMiB = memory
-        choices.vcpus = vcpus
-        choices.diskBus = diskBus
-        choices.isThin = thin
-        choices.adapterModel = adapterModel
-        choices.firmware = firmware.map { $0 == .uefi ? .uefi : .bios }
-        choices.imagesAreElsewhere = connection.node != nil
+    /// The options that apply to every kind of import.
+    func request(source: String) -> ImportRequest {
+        var request = ImportRequest(source: source)
+        (request.isWarm, request.name, request.memoryMiB, request.vcpus) = (warm, name, memory, vcpus)
+        (request.firmware, request.diskBus, request.adapterModel) = (firmware, diskBus, adapterModel)
+        (request.secureBoot, request.tpm, request.isThin) = (secureBoot, tpm, thin ? true : nil)
+        (request.bridges, request.volume) = ([:], volume)
         for word in bridge {
             // The name of a network may have an equals sign; that of a bridge has none.
             let end = word.lastIndex(of: "=")
             let bridge = String(end.map { word[word.index(after: $0)...] } ?? word[...])
-            if let end { choices.bridges[String(word[..<end])] = bridge } else { choices.otherBridge = bridge }
+            if let end { request.bridges?[String(word[..<end])] = bridge } else { request.defaultBridge = bridge }
         }
+        return request
+    }
+
+    private func convert(_ path: String, in files: some SourceFiles, at level: Int) throws -> ImportedMachine {
+        var choices = ImportChoices(request(source: path), level: level)
+        choices.imagesAreElsewhere = connection.node != nil
         for word in disk {
             let parts = word.split(separator: "=", maxSplits: 1).map(String.init)
             guard parts.count == 2 else { throw ValidationError("Invalid disk mapping \"\(word)\". Use --disk DISK=FILE.") }
             guard choices.images[parts[0]] == nil else { throw ValidationError("More than one image is specified for disk \(parts[0]).") }
             choices.images[parts[0]] = try connection.pathOnNode(parts[1])
         }
-        return choices
+        do { return try MachineImport.machine(at: path, in: files, choices: choices) } catch {
+            throw CommandFailure(message: ImportPlan.visible(error.description))
+        }
     }
 
     /// The images that nobody named.
