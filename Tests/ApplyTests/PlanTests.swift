@@ -143,6 +143,19 @@ struct PlanTests {
         #expect(try cluster.apply(larger, .init(restart: true)) == ["Restart VM db"])
     }
 
+    @Test("The plan for a new VM lists every setting that differs from its default")
+    func newVM() throws {
+        let document = """
+            {name: gold, memory: 1G, template: true, maxMemory: 4G, boot: "root,network.lan", description: Base, vnc: false,
+             disks: [{name: root, size: 8M, thin: true, bus: sata}], networks: [{name: lan, bridge: br0, model: e1000e}]}
+            """
+        let expected = [
+            "description: \"Base\"", "template: true", "memory: 1 GiB", "vcpus: 1", "maxMemory: 4 GiB", "boot: [root, network.lan]",
+            "disk root: 8 MiB, thin, bus=sata", "network lan: br0, model=e1000e",
+        ]
+        #expect(try ModelCluster().plan(document).steps.flatMap { ApplyStep($0).changes } == expected)
+    }
+
     @Test("A paused VM resumes before it shuts down, and a saved VM keeps its changes pending")
     func pausedAndSaved() throws {
         var paused = try ModelCluster("{name: a, memory: 1G}")

@@ -56,6 +56,28 @@ extension ConsoleTests {
             }
         }
 
+        @Test("the firmware, the CPU model and the guest type can be changed", .timeLimit(.minutes(8)))
+        func settings() async throws {
+            try await story { stage, browser in
+                try await stage.machine("imported")
+                try await stage.visit("machines/imported")
+                try await browser.click(.link, "Edit settings…")
+                try await browser.choose("UEFI", from: "Firmware")
+                try await browser.choose("Windows", from: "Guest type")
+                try await browser.write("Westmere", into: "CPU model")
+                try await browser.click(.checkbox, "Add a TPM 2.0")
+                try await browser.see("apus vm set imported cpu=Westmere guest=windows firmware=uefi tpm=no")
+                try await browser.picture("settings from the table")
+                try await browser.click(.button, "Save")
+                try await browser.see("Windows, currently Not set")
+                let planned = try #require(await stage.client("n1").machine(VMName(unchecked: "imported")).planned)
+                #expect(planned.firmware == .uefi && planned.guest == .windows && planned.cpuModel == "Westmere" && !planned.hasTPM)
+                try await browser.open("about:blank")
+                try await stage.stop("imported")
+                try await stage.client("n1").call(Endpoints.purgeMachine, planned.name)
+            }
+        }
+
         @Test("the page of a VM shows the result of its readiness check", .timeLimit(.minutes(8)))
         func readiness() async throws {
             try await story { stage, browser in

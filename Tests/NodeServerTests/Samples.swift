@@ -359,7 +359,7 @@ enum Samples {
     static let all: [any Described] =
         values + pairing + apply + replication + rehearsals + [
             VMStatus(machine: machine, state: .stopped, owner: nil, epoch: 0), FrameReply(firstFrameMilliseconds: nil),
-            CreateMachineRequest(definition: definition), Firmware.bios, Firmware.uefi,
+            CreateMachineRequest(definition: definition), Firmware.bios, Firmware.uefi, VMSettings.table,
             SiteFailoverRequest(vms: VMSelection(names: [siteFailover.vm]), point: "1f", force: true),
             SiteFailoverStep(.failBack, vm: UUID()),
             siteFailover, [siteFailover], [SiteFailoverPlan(siteFailover, site: "hq", primary: .unreachable)],

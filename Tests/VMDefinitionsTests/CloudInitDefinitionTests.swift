@@ -128,7 +128,7 @@ struct CloudInitDefinitionTests {
             ),
             (
                 "key: a",
-                "6: cloudInit: \"key\" is not a known field. Valid fields: user, keys, passwordHash, userData, network, instanceID."
+                "6: cloudInit: \"key\" is not a known field. Valid fields: instanceID, user, passwordHash, keys, userData, network."
             ),
             ("instanceID: ../a", "6: cloudInit.instanceID: \"../a\" is not a valid instance ID"),
             ("keys: hello", "6: cloudInit.keys: \"hello\" is not a public SSH key"),

@@ -18,15 +18,8 @@ struct DefinitionProblemTests {
     @Test(
         "One wrong field, one precise sentence",
         arguments: [
-            ("memory: 1.1 GB", "2: memory: \"1.1 GB\" is not a valid size. Use a whole number with MiB, GiB or TiB, such as 512 MiB."),
-            ("memory: 512", "2: memory: \"512\" is not a valid size. Use a whole number with MiB, GiB or TiB, such as 512 MiB."),
-            ("memory: -1 GiB", "2: memory: \"-1 GiB\" is not a valid size. Use a whole number with MiB, GiB or TiB, such as 512 MiB."),
             ("memory: 8 MiB", "2: memory: 8 MiB of memory is out of range. Use 16 MiB to 4 TiB."),
             ("memory: 999999999 TiB", "2: memory: 1048575998951424 MiB of memory is out of range. Use 16 MiB to 4 TiB."),
-            (
-                "memory: 99999999999999999999 GiB",
-                "2: memory: \"99999999999999999999 GiB\" is not a valid size. Use a whole number with MiB, GiB or TiB, such as 512 MiB."
-            ),
             ("memory:", "2: memory: is empty. Specify a value or omit the field."),
             ("memory: [1]", "2: memory: must be a single value, not a list or a mapping."),
             ("memory: 1 GiB\nvcpus: 241", "3: vcpus: 241 vCPUs is out of range. Use 1 to 240."),
@@ -57,15 +50,19 @@ struct DefinitionProblemTests {
                     + "Use a model from `qemu-system-x86_64 -cpu help` such as Nehalem, a level such as x86-64-v3, or best."
             ),
             ("memory: 1 GiB\nclock: gmt", "3: clock: \"gmt\" is not a valid clock setting. Use utc or local."),
+            ("memory: 1 GiB\nboot: a", "3: boot[0]: \"a\" is not a boot device of the VM. Available devices: none."),
+            (
+                "memory: 1 GiB\ncdrom: empty\nboot:\n  - cdrom\n  - a",
+                "6: boot[1]: \"a\" is not a boot device of the VM. Available devices: cdrom."
+            ),
             ("memory: 1 GiB\nvnc: maybe", "3: vnc: \"maybe\" is neither true nor false."),
             ("memory: 1 GiB\nMemory: 2 GiB", "3: \"Memory\" duplicates the field memory. Specify it only once."),
             ("memory: 1 GiB\nonCrash: panic", "3: onCrash: \"panic\" is not a valid policy. Use restart or stop."),
             ("memory: 1 GiB\nuuid: 12", "3: uuid: \"12\" is not a valid UUID. Use the format 2c1f7a90-0000-4000-8000-000000000001."),
             (
                 "memory: 1 GiB\ncolour: red",
-                "3: \"colour\" is not a known field. Valid fields: name, uuid, description, tags, guest, memory, vcpus, cpu, "
-                    + "cpuFeatures, machine, firmware, disks, cdrom, boot, networks, vnc, onCrash, clock, cloudInit, "
-                    + "secureBootKeys, backupFreeze, template, pciLayout, maxMemory, maxVcpus, secureBoot, tpm."
+                "3: \"colour\" is not a known field. Valid fields: "
+                    + VMSettings.table.vm.map(\.key).filter { $0 != "hotAdded" }.joined(separator: ", ") + "."
             ),
             (
                 "memory: 1 GiB\nfirmware: efi",
@@ -117,6 +114,12 @@ struct DefinitionProblemTests {
         ])
     func oneProblem(body: String, expected: String) {
         #expect(problems("name: web1\n" + body) == ["m.yaml:" + expected])
+    }
+
+    @Test("An invalid size names the valid forms", arguments: ["1.1 GB", "512", "-1 GiB", "99999999999999999999 GiB"])
+    func size(text: String) {
+        let advice = "Use a multiple of 1 MiB with its unit, such as 512 MiB or 1.5 GiB."
+        #expect(problems("name: web1\nmemory: \(text)") == ["m.yaml:2: memory: \"\(text)\" is not a valid size. \(advice)"])
     }
 
     /// Copied from a web page, or typed with Alt and the space bar.

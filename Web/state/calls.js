@@ -189,6 +189,12 @@ export function useFollowed(path, hasEnded) {
 }
 
 /**
+ * The node's description of all VM settings.
+ * @returns {Answer<VMSettingTable>}
+ */
+export const useSettingTable = () => useAnswer(route('vm-settings'))
+
+/**
  * Migrations under way and the last hundred that ended, newest first.
  * @param {unknown} again
  * @returns {Answer<MigrationStatus[]>}

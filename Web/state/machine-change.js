@@ -6,6 +6,7 @@ import { hotAddHints, maximumsForm, maximumsOf } from './hot-add.js'
 import { limitSettings, limitsForm, withLimits } from './limits.js'
 import { hasOldKeys, isOn } from './machines.js'
 import { securityChange, securityOf } from './secure-boot.js'
+import { settingArguments, withSettings } from './settings.js'
 import { notesOf, tagProblem } from './tags.js'
 
 /**
@@ -31,6 +32,7 @@ export function formOf(machine) {
     ...securityOf(wantedOf(machine)),
     limits: limitsForm(wantedOf(machine)),
     boot: wantedOf(machine).boot ?? [],
+    settings: /** @type {import('./settings.js').SettingsForm} */ ({}),
     ...maximumsForm(wantedOf(machine)),
     disks: disks.map(asForm),
     interfaces: interfaces.map(adapterForm),
@@ -82,11 +84,12 @@ export const isComplete = ({ name, memory, vcpus, disks, interfaces, tags }, kno
  * The definition that a form asks for. What the form does not show stays.
  * @param {MachineForm} form
  * @param {VMDefinition} basis
+ * @param {VMSettingTable} [table]
  * @returns {VMDefinition}
  */
-export function changed({ name, memory, vcpus, maxMemory, maxVcpus, vnc, restarts, disks, interfaces, drives, hasNewKeys, secureBoot, tpm, limits, boot: order, ...notes }, basis) {
+export function changed({ name, memory, vcpus, maxMemory, maxVcpus, vnc, restarts, disks, interfaces, drives, hasNewKeys, secureBoot, tpm, limits, boot: order, settings, ...notes }, basis, table) {
   const boot = order.filter(device => bootDevices({ disks, drives, interfaces }).includes(device))
-  return {
+  const next = withSettings({
     ...basis, name, memoryMiB: Math.round(memory * 1024), vcpus, vnc, onCrash: restarts ? 'restart' : 'stop',
     ...maximumsOf({ maxMemory, maxVcpus }, basis),
     disks: disks.map(({ name, size, isThin, bus }) => {
@@ -96,18 +99,21 @@ export function changed({ name, memory, vcpus, maxMemory, maxVcpus, vnc, restart
     }),
     interfaces: interfaces.map(form => withLimits(adapterOf(form, basis.interfaces.find(({ name }) => name === form.name)), limits)),
     cdroms: drives.length ? drives.map(({ image }) => image ? { image } : {}) : undefined,
-    boot: boot.length ? boot : undefined, ...notesOf(notes), ...hasNewKeys && secureBoot && { secureBootKeys: '2023' },
-    ...securityChange({ secureBoot, tpm }, basis),
-  }
+    boot: boot.length ? boot : undefined, ...notesOf(notes),
+  }, table, settings)
+  return { ...next, ...hasNewKeys && secureBoot && { secureBootKeys: '2023' }, ...securityChange({ secureBoot, tpm }, next) }
 }
 
 /**
  * The same as the words of `apus vm set`.
  * @param {MachineForm} form
  * @param {VMDefinition} basis
+ * @param {VMSettingTable} [table]
  */
-export function settingsOf(form, basis) {
-  const next = changed(form, basis)
+export function settingsOf(form, basis, table) {
+  const next = changed(form, basis, table)
+  // The firmware and the guest type determine the defaults.
+  const security = securityOf(withSettings(basis, table, form.settings))
   const drives = (/** @type {VMDefinition} */ { cdroms = [] }) => cdroms.map(({ image }) => image ?? 'empty').join() || 'none'
   /** @param {string} key @param {string | undefined} was @param {string | undefined} is */
   const setting = (key, was, is) => was === is ? [] : [`${key}=${is ?? 'none'}`]
@@ -132,20 +138,16 @@ export function settingsOf(form, basis) {
     // `apus vm set` gives a new device the bus or model of the first one.
     ...next.disks.flatMap(({ name, bus = 'virtio' }) =>
       setting(`bus.${name}`, (basis.disks.find(disk => disk.name === name) ?? basis.disks[0])?.bus ?? 'virtio', bus)),
-    ...next.interfaces.flatMap(({ name, model = 'virtio', queues = 1 }) => {
-      const before = basis.interfaces.find(adapter => adapter.name === name)
-      return [
-        ...setting(`model.${name}`, (before ?? basis.interfaces[0])?.model ?? 'virtio', model),
-        ...setting(`queues.${name}`, String(before?.queues ?? 1), String(queues)),
-      ]
-    }),
+    ...next.interfaces.flatMap(({ name, model = 'virtio' }) =>
+      setting(`model.${name}`, (basis.interfaces.find(adapter => adapter.name === name) ?? basis.interfaces[0])?.model ?? 'virtio', model)),
+    ...settingArguments(table, basis, next),
     ...limitSettings(basis, next),
     ...setting('cdrom', drives(basis), drives(next)),
     ...form.boot.join() === (basis.boot ?? []).join() ? [] : setting('boot', basis.boot?.join(), next.boot?.join()),
     ...setting('vnc', basis.vnc ? 'yes' : 'no', next.vnc ? 'yes' : 'no'),
     ...setting('onCrash', basis.onCrash, next.onCrash),
-    ...setting('secureBoot', securityOf(basis).secureBoot ? 'yes' : 'no', securityOf(next).secureBoot ? 'yes' : 'no'),
-    ...setting('tpm', securityOf(basis).tpm ? 'yes' : 'no', securityOf(next).tpm ? 'yes' : 'no'),
+    ...setting('secureBoot', security.secureBoot ? 'yes' : 'no', securityOf(next).secureBoot ? 'yes' : 'no'),
+    ...setting('tpm', security.tpm ? 'yes' : 'no', securityOf(next).tpm ? 'yes' : 'no'),
     ...next.secureBootKeys ? setting('secureBootKeys', basis.secureBootKeys, next.secureBootKeys) : [],
     ...setting('description', basis.description && quoted(basis.description), next.description && quoted(next.description)),
     ...setting('tags', basis.tags?.join(), next.tags?.join()),

@@ -15,6 +15,14 @@ const definition = {
   interfaces: [{ name: 'lan', bridge: 'br0', mac: '52:54:00:00:00:01', hasMACFilter: true, addresses: ['192.0.2.10'] }], boot: ['data', 'cdrom'], cdroms: [{ image: 'debian-12' }],
   description: 'Sells shoes.', tags: ['shop', 'web'],
 }
+const setting = (key, type, more) => ({ key, property: key, label: key, type, isSettable: true, ...more })
+const table = {
+  vm: [
+    setting('guest', 'choice', { removalWord: 'none' }), setting('cpuFeatures', 'word', { isList: true, removalWord: 'none' }),
+    setting('firmware', 'choice'), setting('backupFreeze', 'boolean', { property: 'freezesForBackup', defaultValue: 'true', absentValue: 'true' }),
+  ],
+  disk: [], adapter: [setting('queues', 'integer', { defaultValue: '1', absentValue: '1' })],
+}
 const machine = (more, state = 'running') => ({ state, machine: { definition, detached: [{ name: 'old', byteCount: gib }] }, ...more })
 
 test('A form that nobody touched asks for what is there', () => {
@@ -115,6 +123,21 @@ test('Newer keys for Secure Boot are offered where they are missing, until someb
   assert.equal(formOf(machine()).hasNewKeys, undefined)
 })
 
+test('The settings that the node describes are changed by their type', () => {
+  const settings = { guest: 'windows', cpuFeatures: 'aes, pcid', firmware: 'uefi', backupFreeze: 'false', 'queues.lan': '4' }
+  const form = { ...formOf(machine()), settings, secureBoot: true, tpm: false }
+  const next = changed(form, definition, table)
+  assert.deepEqual([next.guest, next.cpuFeatures, next.firmware, next.freezesForBackup, next.interfaces[0].queues, next.tpm],
+    ['windows', ['aes', 'pcid'], { uefi: {} }, false, 4, false])
+  assert.deepEqual(settingsOf(form, definition, table),
+    ['guest=windows', 'cpuFeatures=aes,pcid', 'firmware=uefi', 'backupFreeze=false', 'queues.lan=4', 'tpm=no'])
+  assert.ok(differences(definition, next, table).some(({ what, becomes }) => what === 'guest' && becomes === 'Windows'))
+  const back = { ...formOf(machine({ planned: next })), settings: { guest: '', firmware: 'bios', backupFreeze: 'true' } }
+  assert.deepEqual(settingsOf(back, next, table), ['guest=none', 'firmware=bios', 'backupFreeze=true'])
+  const { tpm, freezesForBackup } = changed(back, next, table)
+  assert.deepEqual([tpm, freezesForBackup], [undefined, undefined], 'A default is sent as an absent field.')
+})
+
 test('An image is called after its file', () => {
   assert.equal(imageNameOf('/srv/debian-12.8.0-amd64-netinst.iso'), 'debian-12-8-0-amd64-netinst')
   assert.equal(imageNameOf('/srv/Windows Server 2025.VHDX'), 'windows-server-2025')
@@ -132,7 +155,7 @@ test('A form changes buses and models, and changes them back to virtio', () => {
   const basis = { ...definition, interfaces: [{ ...definition.interfaces[0], queues: 2 }] }
   const form = formOf(machine())
   const edited = { ...form, disks: [{ ...form.disks[0], bus: 'sata' }, form.disks[1]], interfaces: [{ ...form.interfaces[0], model: 'e1000e' }] }
-  assert.deepEqual(settingsOf(edited, basis), ['bus.system=sata', 'model.lan=e1000e', 'queues.lan=1'])
+  assert.deepEqual(settingsOf(edited, basis, table), ['bus.system=sata', 'model.lan=e1000e', 'queues.lan=1'])
   assert.match(timesOf(machine(), edited).disks, /Changing a bus/)
   const planned = changed(edited, basis)
   assert.deepEqual(differences(basis, planned).map(({ what }) => what), ['Disk system', 'Adapter lan'])

@@ -2,7 +2,7 @@ import { deleteDisk } from '../actions/copies.js'
 import { h } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
 import { pageOf } from '../state/address.js'
-import { route } from '../state/calls.js'
+import { route, useSettingTable } from '../state/calls.js'
 import { limitsLabel } from '../state/limits.js'
 import { order } from '../state/orders.js'
 import { current } from '../state/store.js'
@@ -43,11 +43,15 @@ export const Drives = ({ drives }) => h('table.after',
  * What waits until a machine is started the next time.
  * @param {{ now: VMDefinition, later: VMDefinition }} props
  */
-export const NextStart = ({ now, later }) => h('section',
-  h('h2.subhead', 'Pending changes (applied at the next start)'),
-  h('dl.facts', differences(now, later).flatMap(({ what, is, becomes }) => [
-    h('dt', { key: what }, what), h('dd', { key: `${what}, then` }, becomes, h('span.quiet', `, currently ${is}`)),
-  ])))
+export function NextStart({ now, later }) {
+  const { answer: table, problem } = useSettingTable()
+  return h('section',
+    h('h2.subhead', 'Pending changes (applied at the next start)'),
+    h('dl.facts', differences(now, later, table).flatMap(({ what, is, becomes }) => [
+      h('dt', { key: what }, what), h('dd', { key: `${what}, then` }, becomes, h('span.quiet', `, currently ${is}`)),
+    ])),
+    problem && h('p.quiet', `The list may be incomplete. ${problem}`))
+}
 
 /**
  * The requests that the guest has not completed.

@@ -4,7 +4,7 @@ import { WarningList } from '../parts/lists.js'
 import { newAdapter } from '../state/adapters.js'
 import { go, pageOf } from '../state/address.js'
 import { bootDevices } from '../state/boot-order.js'
-import { route } from '../state/calls.js'
+import { route, useSettingTable } from '../state/calls.js'
 import { hasValidMaximums } from '../state/hot-add.js'
 import { changed, formOf, isComplete, knownDisks, settingsOf, timesOf, wantedOf } from '../state/machine-change.js'
 import { hardwareOf } from '../state/machine-wish.js'
@@ -12,6 +12,8 @@ import { isOn } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { pause } from '../state/pause.js'
 import { useImpactWarnings } from '../state/protection-impact.js'
+import { securityOf } from '../state/secure-boot.js'
+import { settingFields, withSettings } from '../state/settings.js'
 import { until, useCluster } from '../state/store.js'
 import { tagProblem, tagsOf, typedTags } from '../state/tags.js'
 import { Missing } from '../views/missing.js'
@@ -26,6 +28,7 @@ import { SecurityFields } from './secure-boot.js'
 import { nameProblem } from './machine-hardware.js'
 import { Notes } from './notes.js'
 import { Rows } from './rows.js'
+import { SettingFields } from './settings.js'
 import { Problem, ShellLine, Wizard, reloadable } from './wizard.js'
 
 /** @typedef {import('../state/machine-change.js').MachineForm} MachineForm */
@@ -57,13 +60,14 @@ function ChangeWizard({ machine, reload }) {
   const [basis] = useState(wantedOf(machine))
   const [form, setForm] = useState(() => formOf(machine))
   const [problem, setProblem] = useState('')
+  const { answer: table, problem: tableProblem } = useSettingTable()
   const known = knownDisks(machine)
   const cluster = useCluster()
   const isFree = form.name === name || !nameProblem(form.name, cluster)
-  const command = commandOf(name, form, basis)
+  const command = commandOf(name, form, basis, table)
   const save = async () => {
     setProblem('')
-    const body = { definition: changed(form, basis), basis }
+    const body = { definition: changed(form, basis, table), basis }
     const after = await order(`Changing ${name}`, 'POST', route('machines', name, 'definition'), body, { refused: setProblem })
     if (!after) return
     // What took longer was a task, and its end came with all that has changed.
@@ -74,8 +78,8 @@ function ChangeWizard({ machine, reload }) {
   return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{
     title: 'Hardware and devices', word: 'Save', next: save, isReady: Boolean(command) && isFree && isComplete(form, known) && hasValidMaximums(form),
     show: () => together(
-      h(Fields, { machine, known, form, set: part => setForm({ ...form, ...part }) }),
-      h(Problem, { text: problem, reload }),
+      h(Fields, { machine, known, basis, table, form, set: part => setForm({ ...form, ...part }) }),
+      h(Problem, { text: problem || (tableProblem ?? ''), reload }),
       command && h(ShellLine, { command })),
   }] })
 }
@@ -85,17 +89,23 @@ function ChangeWizard({ machine, reload }) {
  * @param {string} name
  * @param {MachineForm} form
  * @param {VMDefinition} basis
+ * @param {VMSettingTable} [table]
  */
-function commandOf(name, form, basis) {
-  const settings = settingsOf(form, basis)
+function commandOf(name, form, basis, table) {
+  const settings = settingsOf(form, basis, table)
   return [
     settings.length && ['apus vm set', name, ...settings].join(' '),
     form.name !== name && `apus vm rename ${name} ${form.name}`,
   ].filter(Boolean).join(' && ')
 }
 
-/** @param {{ machine: VMStatus, known: MachineForm['disks'], form: MachineForm, set: (part: Partial<MachineForm>) => void }} props */
-function Fields({ machine, known, form, set }) {
+/**
+ * @param {{
+ *   machine: VMStatus, known: MachineForm['disks'], basis: VMDefinition, table?: VMSettingTable, form: MachineForm,
+ *   set: (part: Partial<MachineForm>) => void
+ * }} props
+ */
+function Fields({ machine, known, basis, table, form, set }) {
   const cluster = useCluster()
   const { name, disks } = machine.machine.definition
   const inUse = isOn(machine) ? disks.map(disk => disk.name) : []
@@ -115,6 +125,12 @@ function Fields({ machine, known, form, set }) {
     key: `${index}/${key}`, label, value: form.limits[key] ?? '', set: text => set({ limits: { ...form.limits, [key]: text } }),
     unit, attributes: { ...!unit && { type: 'number', min: 1 }, placeholder: 'Unlimited' },
   })
+  /** @param {string} key @param {string} text */
+  const setSetting = (key, text) => {
+    const settings = { ...form.settings, [key]: text }
+    // The firmware and the guest type determine the defaults of Secure Boot and the TPM.
+    set({ settings, ...['firmware', 'guest'].includes(key) && securityOf(withSettings(basis, table, settings)) })
+  }
   return together(
     h('div.fields',
       h(TextField, {
@@ -147,9 +163,10 @@ function Fields({ machine, known, form, set }) {
     h(Part, { title: 'Boot order', time: times.hardware }),
     h(BootOrder, { boot: form.boot, devices: bootDevices(form), set: boot => set({ boot }) }),
     h(Part, { title: 'Options' }),
+    h(SettingFields, { fields: settingFields(table, changed({ ...form, settings: {} }, basis)), form: form.settings, isRunning: isOn(machine), set: setSetting }),
     h(CheckField, { label: 'Enable display (VNC)', hint: times.hardware, isOn: form.vnc, set: vnc => set({ vnc }) }),
     h(CheckField, { label: 'Restart after a crash', hint: times.restarts, isOn: form.restarts, set: restarts => set({ restarts }) }),
-    'uefi' in wantedOf(machine).firmware && h(SecurityFields, { form, set, hint: `${times.hardware ?? ''} After a change, BitLocker may ask for its recovery key.`.trim() }),
+    'uefi' in changed(form, basis, table).firmware && h(SecurityFields, { form, set, hint: `${times.hardware ?? ''} After a change, BitLocker may ask for its recovery key.`.trim() }),
     form.hasNewKeys !== undefined && form.secureBoot && h(CheckField, {
       label: 'Trust the newer Secure Boot keys (for systems that Microsoft has signed since 2026)', isOn: form.hasNewKeys, set: hasNewKeys => set({ hasNewKeys }),
       hint: `${times.hardware ?? ''} BitLocker may then ask for its recovery key, so keep the key ready.`.trim(),

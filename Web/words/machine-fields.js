@@ -1,9 +1,19 @@
 import { placeOf } from '../state/adapters.js'
 import { securityOf } from '../state/secure-boot.js'
+import { settingFields, textOf } from '../state/settings.js'
 import { busSuffix, modelSuffix } from './device-models.js'
 import { counted, grouped, listed } from './numbers.js'
 
 const firmwares = { bios: 'BIOS', uefi: 'UEFI', kernel: 'direct kernel boot' }
+
+/** @type {Record<string, string>} */
+const titles = { ...firmwares, '': 'Not set', true: 'Yes', false: 'No', utc: 'UTC' }
+
+/**
+ * The title of a word that a setting offers: `root-ports` becomes "Root ports".
+ * @param {string} word
+ */
+export const choiceTitle = word => (titles[word] ?? word.replaceAll('-', ' ')).replace(/^./, letter => letter.toUpperCase())
 
 /** @param {VMDefinition} definition */
 export function firmwareOf(definition) {
@@ -34,10 +44,17 @@ export const resourcesLabel = ({ vcpus, memoryMiB }) =>
  * What is different when a machine is something else.
  * @param {VMDefinition} now
  * @param {VMDefinition} later
+ * @param {VMSettingTable} [table] adds the settings that only the node describes
  * @returns {Difference[]}
  */
-export function differences(now, later) {
-  const [old, next] = [fieldsOf(now), fieldsOf(later)]
+export function differences(now, later, table) {
+  const [old, next] = [now, later].map(definition => {
+    const fields = fieldsOf(definition)
+    for (const field of settingFields(table, definition).filter(({ label }) => !fields.has(label))) {
+      fields.set(field.label, ['choice', 'boolean'].includes(field.setting.type) ? choiceTitle(textOf(field)) : textOf(field) || 'None')
+    }
+    return fields
+  })
   return [...new Set([...next.keys(), ...old.keys()])].filter(what => old.get(what) !== next.get(what))
     .map(what => ({ what, is: old.get(what) ?? 'none', becomes: next.get(what) ?? 'None' }))
 }

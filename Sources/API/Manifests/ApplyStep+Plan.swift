@@ -17,7 +17,7 @@ extension ApplyStep {
             (before, after) = (old.map(ManifestWriter.yaml), ManifestWriter.yaml(of: new))
         case .createVM(let new, _, let images, let template):
             self.init(.create, .vm, new.name)
-            changes = Self.resources(of: new, images: images)
+            changes = new.summary(images: images)
             if let template { changes.append("disks from template \(template)") }
             after = ManifestWriter.yaml(of: new)
         case .changeVM(let new, let old, let immediate):
@@ -54,16 +54,6 @@ extension ApplyStep {
         let verb = action.rawValue.prefix(1).uppercased() + action.rawValue.dropFirst()
         let noun = kind == .vm ? "VM" : kind.rawValue.replacing("-", with: " ")
         self.init(action: action, kind: kind, name: name.rawValue, summary: "\(verb) \(noun) \(name)")
-    }
-
-    private static func resources(of vm: VMDefinition, images: [String: String]) -> [String] {
-        let disks = vm.disks.map { disk in
-            let size = disk.byteCount == 0 ? nil : Quantity.text(mebibytes: disk.byteCount >> 20)
-            let image = images[disk.name].map { "from \(VMDefinitionFile.plain($0))" }
-            return "disk \(disk.name): " + [size, image].compactMap(\.self).joined(separator: ", ")
-        }
-        let adapters = vm.interfaces.map { "network \($0.name): \($0.place)" }
-        return ["memory: \(Quantity.text(mebibytes: UInt64(vm.memoryMiB)))", "vcpus: \(vm.vcpus)"] + disks + adapters
     }
 
     private static func differences(_ new: [ManifestField], from old: [ManifestField]?) -> [String] {

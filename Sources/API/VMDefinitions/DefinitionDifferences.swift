@@ -2,36 +2,48 @@ public import ClusterModel
 public import Foundation
 
 extension VMDefinition {
-    /// What is different in another definition of the machine, field by field, as it stands in a definition file: `memory: 4 GiB (was 2 GiB)`.
+    /// The settings that differ from an earlier definition of the VM, one per line: `memory: 4 GiB (was 2 GiB)`.
     public func differences(from earlier: VMDefinition) -> [String] {
-        let (new, old) = (Self.fields(of: self), Self.fields(of: earlier))
+        let (new, old) = (comparedFields, earlier.comparedFields)
         let names = new.map(\.name) + old.map(\.name).filter { name in !new.contains { $0.name == name } }
         return names.compactMap { name -> String? in
             let (now, before) = (new.first { $0.name == name }?.text, old.first { $0.name == name }?.text)
             guard now != before else { return nil }
-            guard let now else { return "\(name): none (was \(before ?? "none"))" }
+            guard let now else { return name == "description" ? "description: removed" : "\(name): none (was \(before ?? "none"))" }
             return before.map { "\(name): \(now) (was \($0))" } ?? "\(name): \(now)"
-        } + [Self.difference("description", description, earlier.description)].compactMap(\.self) + cloudInitDifferences(from: earlier)
+        } + cloudInitDifferences(from: earlier.cloudInit)
     }
 
-    /// Of a text that is too long to be repeated.
-    private static func difference(_ name: String, _ now: String?, _ before: String?) -> String? {
-        now == before ? nil : "\(name): " + (now == nil ? "removed" : before == nil ? "new" : "changed")
+    /// The size and the devices of a new VM, and every other setting that differs from its default, one per line.
+    ///
+    /// - Parameter images: The source images, by disk name.
+    package func summary(images: [String: String]) -> [String] {
+        let settings = VMSettings.vm.filter { $0.isSettable && $0.key != "name" && ($0.key == "vcpus" || $0.isCustomized(in: self)) }
+        var lines = (Self.fields(settings, of: self) + firmware.kernelFields).map { "\($0.name): \($0.text)" }
+        for disk in disks {
+            var parts = disk.byteCount == 0 ? [] : [Quantity.text(mebibytes: disk.byteCount >> 20)]
+            if disk.isThin == true { parts.append("thin") }
+            if let image = images[disk.name] { parts.append("from \(VMDefinitionFile.plain(image))") }
+            lines.append("disk \(disk.name): " + (parts + Self.arguments(VMSettings.disk, of: disk)).joined(separator: ", "))
+        }
+        for adapter in interfaces {
+            let parts = [adapter.link] + Self.arguments(VMSettings.adapter, of: adapter)
+            lines.append("network \(adapter.name): " + parts.joined(separator: ", "))
+        }
+        return lines + cloudInitDifferences(from: nil)
     }
 
-    private func cloudInitDifferences(from earlier: VMDefinition) -> [String] {
-        func texts(_ seed: CloudInit?) -> [String?] {
-            [
-                seed?.user, seed?.passwordHash, seed.flatMap { $0.sshKeys.isEmpty ? nil : $0.sshKeys.joined(separator: "\n") },
-                seed?.userData, seed?.network, seed?.instanceID,
-            ]
+    private static func arguments<Device>(_ settings: [Setting<Device>], of device: Device) -> [String] {
+        fields(settings.filter { $0.isSettable && $0.isCustomized(in: device) }, of: device).map { "\($0.name)=\($0.text)" }
+    }
+
+    /// Names the changed settings without their values, which are long or secret.
+    private func cloudInitDifferences(from earlier: CloudInit?) -> [String] {
+        let changed = VMSettings.cloudInit.compactMap { setting -> String? in
+            let (now, before) = (cloudInit.flatMap(setting.words), earlier.flatMap(setting.words))
+            return now == before ? nil : "cloudInit.\(setting.key): " + (now == nil ? "removed" : before == nil ? "new" : "changed")
         }
-        let fields = zip(
-            ["user", "passwordHash", "keys", "userData", "network", "instanceID"], zip(texts(cloudInit), texts(earlier.cloudInit)))
-        let changed = fields.compactMap { name, texts -> String? in
-            Self.difference("cloudInit.\(name)", texts.0, texts.1)
-        }
-        guard changed.isEmpty, (cloudInit == nil) != (earlier.cloudInit == nil) else { return changed }
+        guard changed.isEmpty, (cloudInit == nil) != (earlier == nil) else { return changed }
         return [cloudInit == nil ? "cloudInit: removed" : "cloudInit: new"]
     }
 
@@ -40,35 +52,35 @@ extension VMDefinition {
         network.replacingOccurrences(of: interface.mac.description, with: interface.name, options: .caseInsensitive)
     }
 
-    private static func fields(of definition: VMDefinition) -> [(name: String, text: String)] {
-        // Lists are told by their elements' names, because an element that goes changes the place of those behind it.
-        var bare = definition
-        (bare.disks, bare.interfaces, bare.cloudInit, bare.description) = ([], [], nil, nil)
-        bare.freezesForBackup = nil
-        bare.isTemplate = nil
-        (bare.secureBoot, bare.tpm) = (nil, nil)
-        bare.pciLayout = definition.machineType.hasPrefix("pc-q35-") ? definition.pciLayout ?? .rootPorts : nil
-        var scalars = VMDefinitionFile.yaml(of: bare).split(separator: "\n").compactMap { line -> (name: String, text: String)? in
-            let parts = line.trimmingCharacters(in: .whitespaces).split(separator: ":", maxSplits: 1)
-            guard parts.count == 2, !["disks", "networks"].contains(parts[0]) else { return nil }
-            return (String(parts[0]), parts[1].trimmingCharacters(in: .whitespaces))
+    private static func fields<Root>(_ settings: [Setting<Root>], of root: Root, suffix: String = "") -> [(name: String, text: String)] {
+        settings.compactMap { setting in
+            guard setting.type != .section, setting.type != .state, let words = setting.words(of: root) else { return nil }
+            return (setting.key + suffix, setting.type == .prose ? quoted(words.joined(), limit: .max) : setting.inlineYAML(words))
         }
-        // A definition file omits the default, which would be reported as "none".
-        scalars.append((name: "backupFreeze", text: definition.freezesForBackup == false ? "false" : "true"))
-        scalars.append((name: "template", text: definition.isTemplate == true ? "true" : "false"))
-        scalars += [("secureBoot", "\(definition.hasSecureBoot)"), ("tpm", "\(definition.hasTPM)")]
-        for disk in definition.disks { if let limit = disk.limitText { scalars.append(("limit of disk \(disk.name)", limit)) } }
-        for adapter in definition.interfaces {
-            if let limit = adapter.limitText { scalars.append(("limit of network \(adapter.name)", limit)) }
+    }
+
+    /// The effective settings. Devices are identified by name, because removing one changes the position of the others.
+    private var comparedFields: [(name: String, text: String)] {
+        var effective = self
+        (effective.secureBoot, effective.tpm) = (hasSecureBoot, hasTPM)
+        effective.pciLayout = machineType.hasPrefix("pc-q35-") ? pciLayout ?? .rootPorts : nil
+        var fields = Self.fields(VMSettings.vm, of: effective) + firmware.kernelFields
+        // The lines for a device combine these settings. Any other setting gets its own line.
+        let combined = "name size thin bus iops bandwidth mac network bridge vlans model queues rate macFilter addresses".split(
+            separator: " ")
+        for disk in disks {
+            let size = Quantity.text(mebibytes: disk.byteCount >> 20)
+            fields.append(("disk \(disk.name)", size + (disk.isThin == true ? ", thin" : "") + disk.busSuffix))
+            if let limit = disk.limitText { fields.append(("limit of disk \(disk.name)", limit)) }
+            fields += Self.fields(VMSettings.disk.filter { !combined.contains($0.info.key[...]) }, of: disk, suffix: ".\(disk.name)")
         }
-        return scalars
-            + definition.disks.map { disk in
-                (
-                    "disk \(disk.name)",
-                    Quantity.text(mebibytes: disk.byteCount >> 20) + (disk.isThin == true ? ", thin" : "") + disk.busSuffix
-                )
-            }
-            + definition.interfaces.map { ("network \($0.name)", "\($0.place), \($0.mac)\($0.deviceSuffix), sends from \($0.senders)") }
+        for adapter in interfaces {
+            let name = adapter.name
+            fields.append(("network \(name)", "\(adapter.place), \(adapter.mac)\(adapter.deviceSuffix), sends from \(adapter.senders)"))
+            if let limit = adapter.limitText { fields.append(("limit of network \(name)", limit)) }
+            fields += Self.fields(VMSettings.adapter.filter { !combined.contains($0.info.key[...]) }, of: adapter, suffix: ".\(name)")
+        }
+        return fields
     }
 
     /// A definition for a copy of the machine: another one to its guest, too, with addresses of its own.
@@ -95,9 +107,18 @@ extension VMDefinition {
 extension VMDisk {
     /// `, sata` for a description of the disk; empty for virtio.
     public var busSuffix: String { bus.map { ", " + $0.rawValue } ?? "" }
+
+    /// The limits for display, such as `500 IOPS, 50 MiB/s`; nil without limits.
+    public var limitText: String? {
+        let limits = [iopsLimit.map { "\($0) IOPS" }, bytesPerSecondLimit.map { DeviceLimit.bandwidth.text($0) }].compactMap(\.self)
+        return limits.isEmpty ? nil : limits.joined(separator: ", ")
+    }
 }
 
 extension VMInterface {
+    /// The limit for display, such as `100 Mbit/s`; nil without a limit.
+    public var limitText: String? { bitsPerSecondLimit.map { DeviceLimit.rate.text($0) } }
+
     /// `, e1000e` or `, 4 queues` for a description of the adapter; empty for virtio with one queue.
     public var deviceSuffix: String {
         if let model { return ", " + model.rawValue }

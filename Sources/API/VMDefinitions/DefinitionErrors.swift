@@ -53,8 +53,9 @@ public struct DefinitionErrors: Error, Hashable, Sendable, CustomStringConvertib
 }
 
 /// Foreign text as it may appear in a message: in quotes, short, without control characters that could disturb a terminal.
-package func quoted(_ text: String) -> String {
-    let limit = 60
+package func quoted(_ text: String) -> String { quoted(text, limit: 60) }
+
+func quoted(_ text: String, limit: Int) -> String {
     var shown = ""
     for scalar in text.unicodeScalars.prefix(limit) {
         switch scalar {

@@ -1,25 +1,9 @@
-import ClusterModel
 import Yams
 
+/// The forms of the cloud-init settings that are not single values.
 extension DefinitionReader {
-    /// What a cloud image is told at its first start.
-    mutating func cloudInit(_ node: Node) -> CloudInit? {
-        let path = "cloudInit"
-        guard let fields = fields(of: node, path: path, allowed: ["user", "keys", "passwordHash", "userData", "network", "instanceID"])
-        else {
-            return nil
-        }
-        var seed = CloudInit(
-            user: text(fields, "user", in: path), passwordHash: text(fields, "passwordHash", in: path),
-            sshKeys: fields["keys"].map { keys($0, path: path + ".keys") } ?? [],
-            userData: fields["userData"].flatMap { userData($0, path: path + ".userData") },
-            network: fields["network"].flatMap { network($0, path: path + ".network") })
-        seed.instanceID = text(fields, "instanceID", in: path)
-        return seed
-    }
-
     /// One key, a list of them, or the lines of an `authorized_keys` file.
-    private mutating func keys(_ node: Node, path: String) -> [String] {
+    mutating func keys(_ node: Node, path: String) -> [String] {
         guard case .sequence(let sequence) = node else { return lines(of: node, path: path) }
         refuseAnchor(node, path: path)
         return sequence.flatMap { lines(of: $0, path: path) }
@@ -32,14 +16,14 @@ extension DefinitionReader {
         return text.split(whereSeparator: \.isNewline).map(trimmed).filter { !$0.isEmpty && !$0.hasPrefix("#") }
     }
 
-    private mutating func userData(_ node: Node, path: String) -> String? {
+    mutating func userData(_ node: Node, path: String) -> String? {
         if case .scalar = node { return scalar(node, path: path) }
         note(path, "must be a string. Write \"userData: |\", then indent #cloud-config and its fields below it.", line: line(node))
         return nil
     }
 
     /// Fields, as in `/etc/netplan`, or a text that holds them.
-    private mutating func network(_ node: Node, path: String) -> String? {
+    mutating func network(_ node: Node, path: String) -> String? {
         guard case .mapping = node else { return scalar(node, path: path) }
         // First, because each alias would be written out.
         if EmbeddedYAML.hasAnchor(node) {

@@ -5,14 +5,6 @@ extension DefinitionRules {
     /// The IDE controller of i440FX has two channels with two drives each.
     public static let maximumIDEDevices = 4
 
-    static func busProblem(_ text: String) -> String {
-        "\(quoted(text)) is not a valid disk bus. Use virtio, virtio-scsi, sata, pvscsi or ide."
-    }
-
-    static func modelProblem(_ text: String) -> String {
-        "\(quoted(text)) is not a valid adapter model. Use virtio, e1000e, vmxnet3 or e1000."
-    }
-
     static func deviceModelProblems(in definition: VMDefinition) -> [DefinitionProblem] {
         var problems: [DefinitionProblem] = []
         if let index = definition.disks.lastIndex(where: { $0.bus == .ide }), let message = ideProblem(definition) {

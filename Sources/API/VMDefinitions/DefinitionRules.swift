@@ -9,8 +9,6 @@ public enum DefinitionRules {
     public static let memoryMiB = 16...4_194_304
     /// Beyond 255 vCPUs a guest needs a virtual IOMMU.
     public static let vcpus = 1...240
-    /// Queue pairs of a network adapter.
-    public static let queues = 1...16
     public static let maximumDisks = 16
     public static let maximumFeatures = 256
     public static let maximumInterfaces = 8
@@ -70,6 +68,13 @@ public enum DefinitionRules {
         interfaceProblems(definition.interfaces, into: &found)
         found.problems += deviceModelProblems(in: definition)
         found.problems += cloudInitProblems(in: definition)
+        found.addUnparsable(VMSettings.vm, of: definition, in: "")
+        for (index, disk) in definition.disks.prefix(maximumDisks).enumerated() {
+            found.addUnparsable(VMSettings.disk, of: disk, in: "disks[\(index)].")
+        }
+        for (index, adapter) in definition.interfaces.prefix(maximumInterfaces).enumerated() {
+            found.addUnparsable(VMSettings.adapter, of: adapter, in: "networks[\(index)].")
+        }
         return found.problems
     }
 
@@ -91,10 +96,6 @@ public enum DefinitionRules {
         if count > maximumDescriptionLength { return "has \(count) characters, but the limit is \(maximumDescriptionLength)." }
         return hasControlCharacters(text.filter { !$0.isNewline && $0 != "\t" })
             ? "contains a control character. Use lines of printable text." : nil
-    }
-
-    static func queuesProblem(_ text: String) -> String {
-        "\(quoted(text)) is not a valid number of queues. Use \(queues.lowerBound) to \(queues.upperBound)."
     }
 
     private static func memoryProblem(_ memory: Int) -> String? {
@@ -244,7 +245,6 @@ public enum DefinitionRules {
                 found.add(field + ".mac", "\(interface.mac) is used twice. Each adapter needs a unique MAC address.")
             }
             found.add(field + ".addresses", interface.addresses.flatMap(addressProblem))
-            if let count = interface.queues, !queues.contains(count) { found.add(field + ".queues", queuesProblem("\(count)")) }
             found.add(field + ".rate", DeviceLimit.rate.problem(interface.bitsPerSecondLimit))
             let bridge = interface.bridge
             if interface.network != nil {
@@ -305,5 +305,14 @@ private struct Findings {
     var problems: [DefinitionProblem] = []
     mutating func add(_ field: String, _ message: String?) {
         if let message { problems.append(DefinitionProblem(field: field, message: message)) }
+    }
+
+    /// Applies the parsers of the settings table to values from the API. Skips a field that has a problem already.
+    mutating func addUnparsable<Root>(_ settings: [Setting<Root>], of root: Root, in prefix: String) {
+        var scratch = root
+        for setting in settings where setting.type != .choice && !problems.contains(where: { $0.field == prefix + setting.key }) {
+            guard let words = setting.storage.words(root), let invalid = setting.storage.assign(&scratch, words).first else { continue }
+            add(prefix + setting.key, "\(quoted(words[invalid.index])) \(invalid.reason)")
+        }
     }
 }

@@ -67,7 +67,7 @@ public enum PolicyText {
             throw invalid(
                 "Unknown setting \"\(key)\". Valid settings: start, priority, owners, prefer, apart, together, failures, failback, drain, "
                     + "drainDowntime, after, ready, readyTimeout, balance, "
-                    + VMDefinitionFile.settings.map(\.key).joined(separator: ", ") + ".")
+                    + VMDefinitionFile.settingKeys.joined(separator: ", ") + ".")
         }
         if let mistake = policy.mistake { throw invalid(mistake) }
         return policy

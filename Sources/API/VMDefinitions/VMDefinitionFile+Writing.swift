@@ -5,89 +5,50 @@ extension VMDefinitionFile {
     /// The documented form of a definition, every field written out; ``parse(_:fileName:newID:)`` gives the same value back. A disk that gets
     /// its image's size has none.
     public static func yaml(of definition: VMDefinition) -> String {
-        var lines = [
-            "name: \(plain(definition.name.rawValue))",
-            "uuid: \(definition.id.uuidString.lowercased())",
-        ]
-        if let text = definition.description {
-            lines += text.contains("\n") ? block("description", text, indent: "") : ["description: \(doubleQuoted(text))"]
-        }
-        if let tags = definition.tags { lines.append("tags: [\(tags.map { plain($0.rawValue) }.joined(separator: ", "))]") }
-        if definition.isTemplate == true { lines.append("template: true") }
-        lines += [
-            "memory: \(Quantity.text(mebibytes: UInt64(clamping: definition.memoryMiB)))",
-            "vcpus: \(definition.vcpus)",
-            "cpu: \(plain(definition.cpuModel))",
-            "machine: \(plain(definition.machineType))",
-        ]
-        if let size = definition.maxMemoryMiB { lines.append("maxMemory: \(Quantity.text(mebibytes: UInt64(clamping: size)))") }
-        if let count = definition.maxVCPUs { lines.append("maxVcpus: \(count)") }
-        if let layout = definition.pciLayout { lines.append("pciLayout: \(layout.rawValue)") }
-        if let guest = definition.guest { lines.append("guest: \(guest.rawValue)") }
-        if let features = definition.cpuFeatures { lines.append("cpuFeatures: [\(features.map(plain).joined(separator: ", "))]") }
-        switch definition.firmware {
-        case .bios: lines.append("firmware: bios")
-        case .uefi: lines.append("firmware: uefi")
-        case .kernel(let path, let initrd, let commandLine):
-            lines.append("firmware:")
-            lines.append("  kernel: \(doubleQuoted(path))")
-            if let initrd { lines.append("  initrd: \(doubleQuoted(initrd))") }
-            lines.append("  commandLine: \(doubleQuoted(commandLine))")
-        }
-        lines.append(definition.disks.isEmpty ? "disks: []" : "disks:")
-        for disk in definition.disks {
-            lines.append("  - name: \(plain(disk.name))")
-            if disk.byteCount > 0 { lines.append("    size: \(Quantity.text(mebibytes: disk.byteCount >> 20))") }
-            if disk.isThin == true { lines.append("    thin: true") }
-            if let bus = disk.bus { lines.append("    bus: \(bus.rawValue)") }
-            if let limit = disk.iopsLimit { lines.append("    iops: \(limit)") }
-            if let limit = disk.bytesPerSecondLimit { lines.append("    bandwidth: \(DeviceLimit.bandwidth.text(limit))") }
-        }
-        if let drives = definition.cdroms {
-            lines.append("cdrom: [\(drives.map { plain($0.image?.rawValue ?? DefinitionReader.emptyDrive) }.joined(separator: ", "))]")
-        }
-        if let boot = definition.boot { lines.append("boot: [\(boot.map(plain).joined(separator: ", "))]") }
-        lines.append(definition.interfaces.isEmpty ? "networks: []" : "networks:")
-        for interface in definition.interfaces {
-            lines.append("  - name: \(plain(interface.name))")
-            lines.append("    mac: \(doubleQuoted(interface.mac.description))")
-            lines.append(interface.network.map { "    network: \(plain($0.rawValue))" } ?? "    bridge: \(plain(interface.bridge))")
-            if let vlans = interface.vlans { lines.append("    vlans: [\(vlans.map(\.description).joined(separator: ", "))]") }
-            if let model = interface.model { lines.append("    model: \(model.rawValue)") }
-            if let queues = interface.queues { lines.append("    queues: \(queues)") }
-            if let limit = interface.limitText { lines.append("    rate: \(limit)") }
-            if interface.hasMACFilter != true { lines.append("    macFilter: false") }
-            if let addresses = interface.addresses {
-                lines.append("    addresses: [\(addresses.map { doubleQuoted($0.description) }.joined(separator: ", "))]")
+        lines(VMSettings.vm, of: definition) { key in
+            switch key {
+            case "disks": return list(key, definition.disks.map { lines(VMSettings.disk, of: $0, indent: "    ") })
+            case "networks": return list(key, definition.interfaces.map { lines(VMSettings.adapter, of: $0, indent: "    ") })
+            case "firmware" where !definition.firmware.kernelFields.isEmpty:
+                return ["firmware:"] + definition.firmware.kernelFields.map { "  \($0.name): \($0.text)" }
+            case "cloudInit":
+                let fields = definition.cloudInit.map { lines(VMSettings.cloudInit, of: $0, indent: "  ") }
+                return fields.map { $0.isEmpty ? ["cloudInit: {}"] : ["cloudInit:"] + $0 }
+            default: return nil
             }
-        }
-        lines.append("vnc: \(definition.vnc)")
-        lines.append("onCrash: \(definition.onCrash.rawValue)")
-        if definition.freezesForBackup == false { lines.append("backupFreeze: false") }
-        if let secureBoot = definition.secureBoot { lines.append("secureBoot: \(secureBoot)") }
-        if let tpm = definition.tpm { lines.append("tpm: \(tpm)") }
-        if let keys = definition.secureBootKeys { lines.append("secureBootKeys: \(keys.rawValue)") }
-        if let clock = definition.clock { lines.append("clock: \(clock.rawValue)") }
-        if let cloudInit = definition.cloudInit { lines += self.lines(of: cloudInit) }
-        return lines.joined(separator: "\n") + "\n"
+        }.joined(separator: "\n") + "\n"
     }
 
-    private static func lines(of cloudInit: CloudInit) -> [String] {
-        var lines: [String] = []
-        if let id = cloudInit.instanceID { lines.append("  instanceID: \(doubleQuoted(id))") }
-        if let user = cloudInit.user { lines.append("  user: \(plain(user))") }
-        if let hash = cloudInit.passwordHash { lines.append("  passwordHash: \(doubleQuoted(hash))") }
-        if !cloudInit.sshKeys.isEmpty { lines.append("  keys:") }
-        lines += cloudInit.sshKeys.map { "    - \(doubleQuoted($0))" }
-        if let userData = cloudInit.userData { lines += block("userData", userData) }
-        if let network = cloudInit.network {
-            lines += EmbeddedYAML.isPlain(network) ? ["  network:"] + indented(network) : block("network", network)
+    /// - Parameter section: Returns the lines of a key that has nested fields, and nil for other keys.
+    private static func lines<Root>(
+        _ settings: [Setting<Root>], of root: Root, indent: String = "", section: (String) -> [String]? = { _ in nil }
+    ) -> [String] {
+        settings.flatMap { setting -> [String] in
+            let key = setting.info.key
+            if let lines = section(key) { return lines }
+            // A flag whose nil has a meaning is written only if it differs from the default.
+            let isFlag = setting.type == .boolean && setting.absentValue != nil
+            let isWritten = isFlag ? setting.isCustomized(in: root) : setting.storage.words(root) != nil
+            guard isWritten, setting.type != .state, let words = setting.words(of: root) else { return [] }
+            let text = words.joined()
+            switch setting.info.type {
+            case .sshKeys: return ["\(indent)\(key):"] + words.map { "\(indent)  - \(doubleQuoted($0))" }
+            case .yaml where EmbeddedYAML.isPlain(text): return ["\(indent)\(key):"] + indented(text)
+            case .yaml, .script: return block(key, text, indent: indent)
+            case .prose where text.contains("\n"): return block(key, text, indent: indent)
+            default: return ["\(indent)\(key): \(setting.inlineYAML(words))"]
+            }
         }
-        return lines.isEmpty ? ["cloudInit: {}"] : ["cloudInit:"] + lines
+    }
+
+    /// A list of mappings, whose lines are indented by four spaces.
+    private static func list(_ key: String, _ entries: [[String]]) -> [String] {
+        guard !entries.isEmpty else { return ["\(key): []"] }
+        return ["\(key):"] + entries.flatMap { ["  - " + $0[0].dropFirst(4)] + $0.dropFirst() }
     }
 
     /// Text as it is, where YAML gives that back and it holds nothing invisible; else in quotes.
-    private static func block(_ field: String, _ text: String, indent: String = "  ") -> [String] {
+    private static func block(_ field: String, _ text: String, indent: String) -> [String] {
         let isPlain = text.unicodeScalars.allSatisfy { scalar in
             scalar != "\r" && !InvisibleCharacter.isOne(scalar) && scalar.properties.generalCategory != .unassigned
         }
@@ -126,5 +87,25 @@ extension VMDefinitionFile {
             }
         }
         return result + "\""
+    }
+}
+
+extension Setting {
+    /// The YAML of the values on one line.
+    func inlineYAML(_ words: [String]) -> String {
+        let texts = words.map { word in
+            info.type == .word
+                ? VMDefinitionFile.plain(word) : [.text, .prose].contains(info.type) ? VMDefinitionFile.doubleQuoted(word) : word
+        }
+        return info.isList ? "[\(texts.joined(separator: ", "))]" : texts.joined()
+    }
+}
+
+extension Firmware {
+    /// The YAML fields of a direct kernel boot; empty for other firmware.
+    var kernelFields: [(name: String, text: String)] {
+        guard case .kernel(let path, let initrd, let commandLine) = self else { return [] }
+        let fields: [(String, String?)] = [("kernel", path), ("initrd", initrd), ("commandLine", commandLine)]
+        return fields.compactMap { name, text in text.map { (name, VMDefinitionFile.doubleQuoted($0)) } }
     }
 }

@@ -9,7 +9,7 @@ public enum VMDefinitionFile {
     /// What a machine gets whose file names no CPU.
     public static let defaultCPUModel = ProcessorLevel.bestModel
     /// What a machine gets whose file names no machine type. A constant of Apus: a newer QEMU does not change it.
-    public static let defaultMachineType = "pc-q35-7.2"
+    public static let defaultMachineType = VMSettings.defaultMachineType
 
     /// Reads a definition, or finds everything that is wrong with it.
     ///

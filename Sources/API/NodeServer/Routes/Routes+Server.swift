@@ -18,6 +18,7 @@ extension Routes {
                 }
             },
             Route(Endpoints.ping) { _, _ in },
+            Route(Endpoints.vmSettings) { _, _ in VMSettings.table },
             Route(streaming: Endpoints.followCluster) { scope, _ in await feed.follow(within: scope.caller.sight) },
             Route(Endpoints.earlierEvents) { scope, call in
                 var (events, last): ([ClusterEvent], UInt64) = ([], try call.number("event"))

@@ -12,51 +12,7 @@ struct SetMachine: RemoteCommand {
             effect at its next start.
 
             VM SETTINGS
-              memory=4GiB  vcpus=2  cpu=MODEL  machine=TYPE  firmware=bios|uefi
-              vnc=yes|no  onCrash=restart|stop  clock=utc|local
-              maxMemory=16GiB|none  maxVcpus=8|none
-                                     after the next start, memory and vcpus can be
-                                     raised up to these values while the VM runs
-              pciLayout=bridge|root-ports
-                                     bridge shortens the pause of a migration; a change
-                                     can rename the guest's network interfaces
-              secureBoot=yes|no  tpm=yes|no
-                                     Secure Boot and a TPM 2.0, with firmware=uefi;
-                                     have the BitLocker recovery key ready
-              secureBootKeys=2023    also trust Microsoft's 2023 Secure Boot keys;
-                                     have the BitLocker recovery key ready
-              backupFreeze=yes|no    have the guest agent freeze file systems for backups
-              description=TEXT|none  a description of the VM
-              tags=shop,web|none     tags for `apus vm list --tag`
-              disk.NAME=40GiB|none   add or grow a disk; none detaches it and keeps
-                                     its data
-              network.NAME=BRIDGE|none
-                                     add a network adapter or change its bridge; none
-                                     removes the adapter
-              network.NAME=network:office
-                                     connect the adapter to a cluster network instead
-              vlans.NAME=20,30-39|none
-                                     tagged VLANs (trunk), for example for a router
-              macFilter.NAME=yes|no  let the guest send only from the VM's MAC addresses
-              addresses.NAME=IP,IP|any
-                                     let the guest send only from these IP addresses
-              bus.NAME=virtio|virtio-scsi|sata|pvscsi|ide
-                                     the bus of a disk; a new disk gets the bus of the
-                                     first disk
-              model.NAME=virtio|e1000e|vmxnet3|e1000
-                                     the model of a network adapter; a new adapter gets
-                                     the model of the first adapter
-              queues.NAME=4          queue pairs of the adapter (multiqueue), 1 to 16
-              iops.NAME=500|none     limit the reads and writes per second of a disk
-              bandwidth.NAME=50MiB/s|none
-                                     limit the bandwidth of a disk
-              rate.NAME=100Mbit/s|none
-                                     limit a network adapter, in each direction
-              cdrom=IMAGE|empty      the media in the CD-ROM drives, separated by
-                                     commas; none removes all drives
-              boot=cdrom,root        the boot order; network or network.NAME boots
-                                     from the first or the named adapter (PXE)
-              template=yes|no        convert a stopped VM to a template, or back
+            \(VMDefinitionFile.settingsHelp)
 
             HIGH AVAILABILITY POLICY
               start=auto|manual      if its node fails, restart the VM on another node
@@ -92,7 +48,8 @@ struct SetMachine: RemoteCommand {
             EXAMPLES
               apus vm set web memory=4GiB vcpus=2
               apus vm set web iops.root=500 rate.lan=100Mbit/s
-              apus vm set web cdrom=debian-12
+              apus vm set web disk.data=40GiB,thin network.lan=network:office
+              apus vm set web cdrom=debian-12 boot=cdrom,root
               apus vm set db priority=high prefer=n1 failback=22-6
               apus vm set sql after=dc1
               apus vm set dc1 ready=port:389

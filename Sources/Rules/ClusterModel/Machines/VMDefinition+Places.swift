@@ -53,24 +53,16 @@ extension VMDefinition {
 
     /// The least ``ClusterCommand/level`` at which every node keeps all of it.
     public var level: Int {
-        if secureBoot != nil || tpm != nil || cloudInit?.instanceID != nil { return ClusterState.outcomeLevel }
-        if hasDeviceModels { return ClusterState.hardwareLevel }
-        if maxMemoryMiB != nil || maxVCPUs != nil { return ClusterState.hardwareLevel }
-        if isTemplate != nil || hasNetworkBoot { return ClusterState.hardwareLevel }
-        if pciLayout != nil { return ClusterState.migrationLevel }
-        if hasDiskLimits || interfaces.contains(where: { $0.bitsPerSecondLimit != nil }) { return ClusterState.operationsLevel }
-        if freezesForBackup != nil { return ClusterState.repositoryLevel }
-        if addressBits != nil || vcpus > 64 || cpuFeatures?.count ?? 0 > 64 || interfaces.contains(where: { $0.queues != nil }) { return 9 }
-        if interfaces.contains(where: { $0.network != nil }) { return 8 }
-        if description != nil || tags != nil || secureBootKeys != nil
-            || interfaces.contains(where: { $0.hasMACFilter != nil || $0.addresses != nil })
-        {
-            return 7
+        func level<Root>(_ settings: [Setting<Root>], _ roots: [Root]) -> Int {
+            settings.reduce(1) { level, setting in
+                setting.info.level > level && roots.contains { setting.storage.words($0) != nil } ? setting.info.level : level
+            }
         }
-        if clock != nil { return 6 }
-        let hasNewFields = cdroms != nil || boot != nil || cloudInit != nil || cpuFeatures != nil || guest != nil
-        let isNew = hasNewFields || disks.contains { $0.port != nil || $0.isThin != nil } || interfaces.contains { $0.port != nil }
-        return isNew ? 4 : 1
+        // These values need a higher level than their settings.
+        let isLarge = addressBits != nil || vcpus > 64 || cpuFeatures?.count ?? 0 > 64
+        return max(
+            hasNetworkBoot ? ClusterState.hardwareLevel : isLarge ? 9 : 1, level(VMSettings.vm, [self]), level(VMSettings.disk, disks),
+            level(VMSettings.adapter, interfaces), level(VMSettings.cloudInit, cloudInit.map { [$0] } ?? []))
     }
 }
 

@@ -23,30 +23,26 @@ public struct DefinitionChange: Hashable, Sendable {
         }
         var now = current
         if !isSaved { now.hotAdd(memoryMiB: wanted.memoryMiB, vcpus: wanted.vcpus, guestMemoryMiB: guestMemoryMiB) }
-        (now.onCrash, now.description, now.tags) = (wanted.onCrash, wanted.description, wanted.tags)
-        now.freezesForBackup = wanted.freezesForBackup
+        for setting in VMSettings.vm where setting.applies == .immediately { setting.storage.copy(&now, wanted) }
         if now.cdroms?.count == wanted.cdroms?.count { now.cdroms = wanted.cdroms }
         now.disks = Self.merge(
             zip(current.disks, current.diskPorts).map { ($0.name, $0, $1) }, zip(wanted.disks, wanted.diskPorts).map { ($0.name, $0, $1) },
-            canPlug: { plugs.disks.contains($1) && $0.effectiveBus.isVirtio })
-        for (index, disk) in now.disks.enumerated() {
-            if let plugged = current.disks.first(where: { $0.name == disk.name }) { now.disks[index].bus = plugged.bus }
-        }
+            canPlug: { plugs.disks.contains($1) && $0.effectiveBus.isVirtio }
+        ).map { disk in Self.deferring(VMSettings.disk, of: disk, plugged: current.disks.first { $0.name == disk.name }) }
         now.interfaces = Self.merge(
             zip(current.interfaces, current.interfacePorts).map { ($0.name, $0, $1) },
             zip(wanted.interfaces, wanted.interfacePorts).map { ($0.name, $0, $1) }, canPlug: { plugs.interfaces.contains($1) }
-        ).map { interface in
-            // The cable goes into another bridge; the address, the queues and the model belong to the adapter.
-            var interface = interface
-            if let plugged = current.interfaces.first(where: { $0.name == interface.name }) {
-                (interface.mac, interface.queues, interface.model) = (plugged.mac, plugged.queues, plugged.model)
-            }
-            return interface
-        }
+        ).map { new in Self.deferring(VMSettings.adapter, of: new, plugged: current.interfaces.first { $0.name == new.name }) }
         now.pruneBootOrder()
         now = now.keepingPlaces(of: current, wanted)
         self.now = now
         later = now.withHotAdded(nil) == wanted ? nil : wanted
+    }
+
+    /// Returns a device with the current values of the settings that wait for the next start.
+    private static func deferring<Device>(_ settings: [Setting<Device>], of device: Device, plugged: Device?) -> Device {
+        guard let plugged else { return device }
+        return settings.filter { $0.applies == .nextStart }.reduce(into: device) { $1.storage.copy(&$0, plugged) }
     }
 
     /// What is wanted where that can be had at once, and what is there where it cannot.

@@ -1,0 +1,193 @@
+/// The descriptions of all settings, by section.
+public struct VMSettingTable: Hashable, Sendable, Codable {
+    /// Settings at the top level of a definition.
+    public var vm: [SettingInfo]
+    /// Settings of each disk.
+    public var disk: [SettingInfo]
+    /// Settings of each network adapter.
+    public var adapter: [SettingInfo]
+    /// Settings in the section `cloudInit`.
+    public var cloudInit: [SettingInfo]
+}
+
+/// The table of VM settings (decision 0110): one entry for each stored property of a definition, in the order of a definition file.
+///
+/// Definition files, `apus vm set`, `apus apply --plan`, the configuration level, changes to a running VM, the API schema, the web console
+/// and the manual are derived from it.
+package enum VMSettings {
+    package static let defaultMachineType = "pc-q35-7.2"
+    package static let firmwareAdvice = "Use bios, uefi, or { kernel: PATH, initrd: PATH, commandLine: TEXT }."
+    package static let table = VMSettingTable(
+        vm: vm.map(\.info), disk: disk.map(\.info), adapter: adapter.map(\.info), cloudInit: cloudInit.map(\.info))
+
+    private static let vcpus = ValueFormat.number(of: "vCPUs", 1...240, accepting: 0...999_999)
+    private static let forWindows = "true for Windows with UEFI, otherwise false"
+
+    package static let vm: [Setting<VMDefinition>] = [
+        .init(
+            "name", "Name", .value(\.name, .name("NAME")), required: "Every VM needs a name.", applies: .whileStopped,
+            "Name of the VM: lowercase letters, digits and hyphens."),
+        .init("uuid", "UUID", .value(\.id, .uuid), json: "id", defaultNote: "generated", applies: .never, "SMBIOS system UUID of the VM."),
+        .init(
+            "description", "Description", .optional(\.description, .text(.prose, "TEXT")), level: 7, applies: .immediately,
+            "Description of the VM. It can have several lines."),
+        .init("tags", "Tags", .list(\.tags, .name("TAG")), level: 7, applies: .immediately, "Tags for finding VMs. Not case-sensitive."),
+        .init(
+            "template", "Template", .optional(\.isTemplate, .boolean, nilMeans: false), json: "isTemplate", level: 21,
+            applies: .whileStopped,
+            "Whether the VM is a template. A template cannot start. Only its name, description, tags and cloud-init settings can change."),
+        .init(
+            "memory", "Memory", .value(\.memoryMiB, .mebibytes), json: "memoryMiB",
+            required: "Specify a size such as \"512 MiB\" or \"4 GiB\".", applies: .ifPossible, "Memory size."),
+        .init("vcpus", "vCPUs", .value(\.vcpus, vcpus), default: "1", applies: .ifPossible, "Number of vCPUs, as cores of one socket."),
+        .init(
+            "cpu", "CPU model", .value(\.cpuModel, .cpuModel), json: "cpuModel", default: ProcessorLevel.bestModel,
+            "QEMU CPU model such as EPYC-Rome, a level such as x86-64-v3, or best for the best model that all nodes support."),
+        .init(
+            "machine", "Machine type", .value(\.machineType, .text(.word, "TYPE") { $0.lowercased() }), json: "machineType",
+            default: defaultMachineType, "Versioned QEMU machine type: pc-q35-VERSION or pc-i440fx-VERSION."),
+        .init(
+            "maxMemory", "Maximum memory", .optional(\.maxMemoryMiB, .mebibytes), json: "maxMemoryMiB", level: 21,
+            "Size up to which memory can be added while the VM runs."),
+        .init(
+            "maxVcpus", "Maximum vCPUs", .optional(\.maxVCPUs, vcpus), json: "maxVCPUs", level: 21,
+            "Number up to which vCPUs can be added while the VM runs."),
+        .init(
+            "hotAdded", "Hot-added resources", .opaque(\.hotAdded, .state), applies: .never,
+            "The part of memoryMiB and vcpus that was added since the VM booted. Ignored in requests."),
+        .init(
+            "pciLayout", "PCI layout", .optional(\.pciLayout, .choice("valid PCI layout")),
+            defaultNote: "bridge for a new VM; an existing VM keeps its layout, which is root-ports if it has no value", level: 18,
+            "PCI layout of a Q35 VM. bridge shortens the pause of a migration. A change can rename the guest's network interfaces."),
+        .init(
+            "guest", "Guest type",
+            .optional(\.guest, .choice("valid guest type", advice: "windows, or omit the field for other operating systems")), level: 4,
+            "Guest operating system, if it needs specific virtual devices."),
+        .init(
+            "cpuFeatures", "CPU features", .list(\.cpuFeatures, .text(.word, "FEATURE")), level: 4,
+            "CPU features to add to the model, by their QEMU names, such as aes or pcid."),
+        .init(
+            "firmware", "Firmware", .value(\.firmware, .firmware), default: "bios", defaultNote: "uefi for Windows, Secure Boot or a TPM",
+            "Firmware that boots the guest. A definition file can also specify a direct kernel boot."),
+        .init("disks", "Disks", .opaque(\.disks[unless: []], .section, "list"), applies: .ifPossible, "Disks, in boot order."),
+        .init(
+            "cdrom", "CD-ROM drives", .list(\.cdroms, .drive), json: "cdroms", level: 4, applies: .ifPossible,
+            "CD-ROM drives, each with an image from the library or empty."),
+        .init(
+            "boot", "Boot order", .list(\.boot, .text(.word, "DEVICE")), level: 4,
+            "Boot order: disk names, cdrom, and network.ADAPTER for PXE. Other disks follow, and then the CD-ROM drives."),
+        .init(
+            "networks", "Network adapters", .opaque(\.interfaces[unless: []], .section, "list"), json: "interfaces", applies: .ifPossible,
+            "Network adapters."),
+        .init(
+            "vnc", "Display", .value(\.vnc, .boolean), default: "false", defaultNote: "true for Windows", "Whether the VM has a display."),
+        .init(
+            "onCrash", "On crash", .value(\.onCrash, .choice("valid policy")), default: "restart", applies: .immediately,
+            "Action when the guest hangs, QEMU exits unexpectedly or the node fails."),
+        .init(
+            "backupFreeze", "Freeze for backups", .optional(\.freezesForBackup, .boolean, nilMeans: true), json: "freezesForBackup",
+            level: 11, applies: .immediately, "Whether the guest agent freezes the guest's file systems for a backup."),
+        .init(
+            "secureBoot", "Secure Boot", .optional(\.secureBoot, .boolean), defaultNote: forWindows, level: 22,
+            "Whether UEFI enforces Secure Boot. Have the BitLocker recovery key ready before a change."),
+        .init(
+            "tpm", "TPM", .optional(\.tpm, .boolean), defaultNote: forWindows, level: 22,
+            "Whether a UEFI VM has a TPM 2.0. Have the BitLocker recovery key ready before a change."),
+        .init(
+            "secureBootKeys", "Secure Boot keys", .optional(\.secureBootKeys, .choice("known key set", advice: "2023, or omit the field")),
+            defaultNote: "2023 for a new VM; an existing VM keeps its keys", level: 7,
+            "Keys that Secure Boot trusts in addition to Microsoft's 2011 keys. Have the BitLocker recovery key ready before a change."),
+        .init(
+            "clock", "Hardware clock", .optional(\.clock, .choice("valid clock setting")), defaultNote: "local for Windows, otherwise utc",
+            level: 6, "Whether the hardware clock starts with UTC or with the node's local time."),
+        .init(
+            "cloudInit", "cloud-init", .opaque(\.cloudInit, .section, "mapping"), level: 4, "Settings for the first boot of a cloud image."),
+    ]
+
+    package static let disk: [Setting<VMDisk>] = [
+        .init(
+            "name", "Name", .value(\.name, .text(.word, "NAME")), required: "Every disk needs a name. Its extent is named VM/NAME.",
+            applies: .never, "Name of the disk. The guest sees it as the serial number."),
+        .init(
+            "size", "Size", .optional(\.byteCount[unless: 0], .bytes), json: "byteCount", defaultNote: "the size of the source image",
+            applies: .immediately, isSettable: false, "Size of the disk, a multiple of 1 MiB."),
+        .init(
+            "port", "Port", .opaque(\.port, .state), level: 4, applies: .never, "Device slot, if it differs from the position in the list."),
+        .init(
+            "thin", "Thin", .optional(\.isThin, .boolean, nilMeans: false), json: "isThin", level: 4, applies: .never,
+            "Whether the disk uses volume space only as the guest writes. To change it, convert the disk."),
+        .init(
+            "bus", "Bus", .optional(\.bus, .choice("valid disk bus") { DiskBus(anyForm: $0) }, nilMeans: .virtio), level: 21,
+            "Bus of the disk."),
+        .init(
+            "iops", "IOPS limit", .optional(\.iopsLimit, DeviceLimit.iops.format("NUMBER"), nilMeans: 0), json: "iopsLimit", level: 14,
+            applies: .immediately, "Maximum number of reads and writes per second."),
+        .init(
+            "bandwidth", "Bandwidth limit", .optional(\.bytesPerSecondLimit, DeviceLimit.bandwidth.format("RATE"), nilMeans: 0),
+            json: "bytesPerSecondLimit", level: 14, applies: .immediately,
+            "Maximum rate of reads and writes together, a multiple of 1 MiB/s."),
+    ]
+
+    package static let adapter: [Setting<VMInterface>] = [
+        .init(
+            "name", "Name", .value(\.name, .text(.word, "NAME")), required: "Every network adapter needs a name.", applies: .never,
+            "Name of the adapter."),
+        .init(
+            "mac", "MAC address", .value(\.mac, .mac), defaultNote: "derived from uuid and name", isSettable: false, "Unicast MAC address."),
+        .init(
+            "network", "Network", .optional(\.network, .name("NETWORK")), level: 8, applies: .immediately, isSettable: false,
+            "Cluster network that the adapter is connected to."),
+        .init(
+            "bridge", "Bridge", .optional(\.bridge[unless: ""], .text(.word, "BRIDGE")), applies: .immediately, isSettable: false,
+            "Host bridge that the adapter is connected to, if it has no network. The bridge must exist on every node."),
+        .init(
+            "port", "Port", .opaque(\.port, .state), level: 4, applies: .never, "Device slot, if it differs from the position in the list."),
+        .init(
+            "vlans", "VLANs", .list(\.vlans, .parsed(.word, "ID[-ID]")), level: 8, applies: .immediately,
+            "Tagged VLANs that the guest receives in addition to the network (trunk)."),
+        .init(
+            "model", "Model", .optional(\.model, .choice("valid adapter model") { AdapterModel(anyForm: $0) }, nilMeans: .virtio),
+            level: 21, "Model of the adapter."),
+        .init(
+            "queues", "Queues", .optional(\.queues, .number(of: "queues", 1...16), nilMeans: 1), level: 9,
+            "Queue pairs (multiqueue), 1 to 16."),
+        .init(
+            "rate", "Rate limit", .optional(\.bitsPerSecondLimit, DeviceLimit.rate.format("RATE"), nilMeans: 0), json: "bitsPerSecondLimit",
+            level: 14, applies: .immediately, "Maximum rate in each direction, a multiple of 1 Mbit/s."),
+        .init(
+            "macFilter", "MAC filter", .optional(\.hasMACFilter, .boolean, nilMeans: false), json: "hasMACFilter", default: "true",
+            level: 7, applies: .immediately, "Whether the guest can send only from the MAC addresses of the VM."),
+        .init(
+            "addresses", "IP addresses", .list(\.addresses, .parsed(.text, "IP[/LENGTH]")), removalWord: "any", level: 7,
+            applies: .immediately, "The only IP addresses and networks that the guest can send from."),
+    ]
+
+    package static let cloudInit: [Setting<CloudInit>] = [
+        .init(
+            "instanceID", "Instance ID", .optional(\.instanceID, .text(.text, "ID")), defaultNote: "the UUID of the VM", level: 22,
+            "Instance ID that an imported guest already has. With a new ID, cloud-init configures the guest again. Clones omit it."),
+        .init(
+            "user", "Account", .optional(\.user, .text(.word, "NAME")), defaultNote: "the default user of the image", level: 4,
+            "Account for the SSH keys and the password. It can use sudo."),
+        .init(
+            "passwordHash", "Password hash", .optional(\.passwordHash, .text(.text, "HASH")), level: 4,
+            "Password hash of the account in crypt(5) format, for the display and the serial console. Create it with `openssl passwd -6`."),
+        .init(
+            "keys", "SSH keys", .list(\.sshKeys[unless: []], .text(.sshKeys, "KEY")), json: "sshKeys", level: 4,
+            "Public SSH keys, in the format of an `authorized_keys` file."),
+        .init(
+            "userData", "User data", .optional(\.userData, .text(.script, "TEXT")), level: 4,
+            "Text that is passed to cloud-init unchanged: `#cloud-config`, a script or a MIME message."),
+        .init(
+            "network", "Network", .optional(\.network, .text(.yaml, "YAML")), defaultNote: "DHCP", level: 4,
+            "Network configuration for cloud-init, in version 2 (netplan) or version 1."),
+    ]
+}
+
+extension Equatable {
+    /// Presents a property as an optional that is nil for its empty value.
+    fileprivate subscript(unless empty: Self) -> Self? {
+        get { self == empty ? nil : self }
+        set { self = newValue ?? empty }
+    }
+}
