@@ -53,7 +53,7 @@ def loops(code: str) -> Iterator[tuple[int, int]]:
     conditions = set()
     for match in LOOP.finditer(code):
         # An argument label, or the condition of a repeat loop.
-        if code[:match.start()].rstrip()[-1:] in "(," or match.start() in conditions:
+        if code[:match.start()].rstrip().endswith(("(", ",")) or match.start() in conditions:
             continue
         end = block_end(code, match.start())
         if match.group() == "repeat {" and (condition := re.compile(r"\s*(while .*)").match(code, end)):
