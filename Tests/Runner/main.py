@@ -54,6 +54,11 @@ def select(set_name: str, names: list[str]) -> tuple[list[Step], int]:
     return selected, len(left_out)
 
 
+def summary(name: str, result: Result) -> str:
+    """Repeats the first messages of a failed step. A CI system may keep only the end of the output."""
+    return "\n  ".join([f"{name}: {result.verdict}", *(message[:600] for message in result.messages[:3])])
+
+
 def test(arguments: argparse.Namespace, logs: Path) -> bool:
     """Runs a set in this checkout."""
     # The hashes come first, so that an edit during the build does not count as tested.
@@ -93,7 +98,7 @@ def test(arguments: argparse.Namespace, logs: Path) -> bool:
         print(f"{len(selected) - len(pending)} steps did not run, because they have passed on this host with the same inputs.")
     if left_out:
         print(f"Skipped {left_out} tests of Tests/extended.txt. `make test-all` or ALL=1 runs them.")
-    problems += [f"{name}: {result.verdict}" for name, result in results.items() if result.failed]
+    problems += [summary(name, result) for name, result in results.items() if result.failed]
     for problem in problems:
         print(problem)
     passed, skipped = sum(result.passed for result in results.values()), sum(result.skipped for result in results.values())
