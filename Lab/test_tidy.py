@@ -21,8 +21,15 @@ REJECTED = {
         "Task { if await pause(for: limit) { end.finish() } }",
     ],
     "dispatch-timer": ["queue.asyncAfter(deadline: .now() + 1) { end() }"],
+    "disk-opener": ["let image = try await ThinImage(\n  in: bytes)", "GuestDisk(in: bytes)"],
+    "free-space": ["var status = statvfs()\nstatvfs(path, &status)"],
+    "plural": ['"\\(count) VM\\(count == 1 ? "" : "s")"'],
+    "size-format": ['let units = ["B", "KiB", "MiB"]'],
+    "manual-path": ['throw Problem("See Docs/ceph.md.")'],
+    "task-local": ["@TaskLocal static var report: (@Sendable () -> Void)?"],
 }
 ACCEPTED = [
+    '/// The "quorum" is in Docs/concepts.md.\nlet size = ThinImage.neededByteCount(size)',
     "await poll(within: limit, every: step, for: { read() })\nawait pause(for: step)",
     "for await _ in ticks(every: step) { await collect() }",
     "for node in nodes { await pause(for: step) }",

@@ -27,10 +27,14 @@ class Rule:
 
     name: str
     find: Callable[[str], Iterator[int]]
-    """Returns the offsets of the violations in code without comments and strings."""
+    """Returns the offsets of the violations."""
     remedy: str
     home: tuple[str, ...] = ()
     """The paths that implement the replacement."""
+    scope: tuple[str, ...] = ("",)
+    """The paths to which the rule applies."""
+    reads_text: bool = False
+    """Whether the rule also sees comments and strings."""
 
 
 def without_text(source: str) -> str:
@@ -99,6 +103,20 @@ RULES = [
     Rule("polling-loop", polling_loops, "Wait for an event (Broadcast, waitForState), or use poll, retry or ticks.", (EXECUTORS,)),
     Rule("timeout", timeouts, "Use withTimeout, firstResult or runBlocking.", (EXECUTORS,)),
     Rule("dispatch-timer", calls(r"\.asyncAfter\("), "Use firstResult or SharedTimer."),
+    Rule(
+        "disk-opener", calls(r"\b(ThinImage|GuestDisk)\(\s*in:"), "Use StorageAccess.open or openImage.",
+        ("Sources/Node/NodeStorage/Volumes/StorageAccess+GuestDisks.swift",), ("Sources/Node/",)),
+    Rule("free-space", calls(r"\bf?statvfs\([^)]"), "Use FileSystemSpace.", ("Sources/Clients/DurableFiles/",), ("Sources/",)),
+    Rule(
+        "plural", calls(r'== 1 \? "" : "s"'), "Use counted.", ("Sources/Rules/ClusterModel/MessageText.swift",), ("Sources/",),
+        reads_text=True),
+    Rule(
+        "size-format", calls(r'"KiB", "MiB"'), "Use Quantity.", ("Sources/Rules/ClusterModel/Quantity.swift",), ("Sources/",),
+        reads_text=True),
+    Rule(
+        "manual-path", calls(r'(?m)^(?!\s*//)[^"\n]*".*(?<!/)\bDocs/[\w-]+\.md'), "An installed host has no Docs/.",
+        ("Sources/Testing/",), ("Sources/",), reads_text=True),
+    Rule("task-local", calls(r"@TaskLocal.*->"), "This crashes in release builds. Wrap the function in a structure.", (), ("Sources/",)),
 ]
 
 
@@ -108,7 +126,9 @@ def violations(files: dict[str, str]) -> dict[tuple[str, str], list[str]]:
     for path, source in sorted(files.items()):
         code = without_text(source)
         for rule in RULES:
-            for offset in [] if path.startswith(rule.home) else rule.find(code):
+            if path.startswith(rule.home) or not path.startswith(rule.scope):
+                continue
+            for offset in rule.find(source if rule.reads_text else code):
                 line = code.count("\n", 0, offset) + 1
                 found.setdefault((rule.name, path), []).append(f"{path}:{line}: error: [{rule.name}] {rule.remedy}")
     return found
