@@ -10,28 +10,43 @@ import Validation
 
 @testable import ClusterTesting
 
-/// `Docs/first-cluster.md`, played as a reader would: each command of the page, in its order, and what the page shows must be seen.
-@Suite("The tutorial", .enabled(if: geteuid() == 0, "The lab needs root."))
+/// Runs the commands of the manual's first pages as a reader would: in the order of the index, and in one lab until a page starts another.
+/// Each command must print what its page shows.
+@Suite("The tutorials", .serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct FirstClusterTests {
     /// For what a reader looks at again until it is there; a guest that boots on a busy machine takes longest.
     private static let patience = 120.0
 
-    @Test("two fresh nodes become a cluster whose machine survives the power cut of one", .timeLimit(.minutes(6)))
+    @Test("Two fresh nodes become a cluster whose VM survives a power cut, and which then deploys VMs", .timeLimit(.minutes(6)))
     func play() async throws {
-        let path = Checkout.url("Docs/first-cluster.md")
-        let page = PlayedPage(try String(contentsOf: path, encoding: .utf8))
-        try #require(page.steps.count > 10 && page.files.count == 1)
-        let folder = FileManager.default.temporaryDirectory.appending(path: "first-cluster-\(getpid())")
-        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(at: folder) }
-        for (name, text) in page.files { try Data(text.utf8).write(to: folder.appending(path: name)) }
-
-        try await TestLab.run(prefix: labPrefix.own) {
-            try await play(page.steps, in: folder)
+        try await follow(["first-cluster.md", "templates.md"]) { page in
+            guard page.name == "first-cluster.md" else { return }
             let client = NodeClient(socketPath: try await Lab.open(prefix: labPrefix.own).node("n1").apiSocket).waiting(.seconds(60))
             try await checkValidation(client)
             try await checkJournal(client)
             await client.close()
+        }
+    }
+
+    @Test("A single server backs up its VM and expands into a cluster", .timeLimit(.minutes(6)))
+    func singleServer() async throws { try await follow(["single-server.md"]) }
+
+    /// Plays the pages of one lab in one directory, and calls `check` after each page.
+    private func follow(_ names: [String], check: (PlayedPage) async throws -> Void = { _ in }) async throws {
+        let groups = try PlayedPage.groupedByLab()
+        try #require(groups.count == 2, "Each lab of the manual needs a test in this suite.")
+        let pages = try #require(groups.first { $0.map(\.name) == names }, "The index has these labs: \(groups.map { $0.map(\.name) })")
+        // A local volume cannot be in /tmp if that is a tmpfs.
+        let folder = URL(filePath: "/var/tmp/apus-tutorial-\(UUID())")
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(at: folder) }
+        try await TestLab.run(prefix: labPrefix.own) {
+            for page in pages {
+                try #require(page.steps.count > 5 && page.files.count == 1, "\(page.name)")
+                for (name, text) in page.files { try Data(text.utf8).write(to: folder.appending(path: name)) }
+                try await play(page.steps, in: folder)
+                try await check(page)
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 import Foundation
 import LabTesting
+import TestSupport
 
 @testable import ClusterTesting
 
@@ -13,11 +14,27 @@ struct PlayedPage {
         var shown: [String] = []
         var description: String { "\(place)# \(command)" }
     }
+    let name: String
     private(set) var steps: [Step] = []
     /// By the name that the first line of the block gives in a comment.
     private(set) var files: [String: String] = [:]
 
-    init(_ text: String) {
+    /// The pages that have commands, in the order of the manual's index. A page that starts a lab begins a new group.
+    static func groupedByLab() throws -> [[PlayedPage]] {
+        let index = try String(contentsOf: Checkout.url("Docs/README.md"), encoding: .utf8)
+        var groups: [[PlayedPage]] = []
+        for link in index.matches(of: /\n- \[[^\]]+\]\(([a-z-]+\.md)\)/) {
+            let page = try PlayedPage(String(link.1))
+            guard let first = page.steps.first else { continue }
+            if first.command.hasPrefix("apus lab up") || groups.isEmpty { groups.append([]) }
+            groups[groups.count - 1].append(page)
+        }
+        return groups
+    }
+
+    private init(_ name: String) throws {
+        self.name = name
+        let text = try String(contentsOf: Checkout.url("Docs").appending(path: name), encoding: .utf8)
         var block: (kind: String, lines: [String])?
         for line in text.components(separatedBy: "\n") {
             if line.hasPrefix("```") {
