@@ -33,7 +33,7 @@ struct ChannelOpener: Sendable {
     func open(isAgain: Bool) async throws -> any MachineChannel {
         var giveUp = ContinuousClock.now + (isAgain ? Self.patience : Self.firstPatience)
         var isWaiting = false
-        let channel = try await poll(within: nil, every: .milliseconds(250)) { () async throws -> (any MachineChannel)? in
+        let channel = try await poll(within: nil, every: .milliseconds(isWaiting ? 500 : 200)) { () async throws -> (any MachineChannel)? in
             do throws(APIError) { return try await client.openChannel(kind, of: name) } catch {
                 try Task.checkCancellation()
                 let state = try? await client.machine(name).state

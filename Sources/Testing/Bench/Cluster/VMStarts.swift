@@ -20,7 +20,10 @@ struct VMStarts: Sendable {
         var (firstProcess, firstRunning): (Double?, Double?)
         var vcpus: [Int32: String] = [:]
         var running: Set<Int32> = []
-        func runningCount() -> Int {
+        var timeout: BenchError { BenchError("Only \(running.count) of \(count) VMs were running on \(node.name) after 60 s.") }
+        // The later starts need less precision, and the polling takes CPU time from them.
+        var interval: Duration { .milliseconds(firstRunning == nil ? 5 : 50) }
+        return try await poll(within: .seconds(start + 60 - MonotonicTime.now), every: interval, else: timeout) { () -> VMStarts? in
             for process in node.member.processes(named: "qemu-system-x86_64") where !running.contains(process) {
                 firstProcess = firstProcess ?? MonotonicTime.now - start
                 vcpus[process] = vcpus[process] ?? vcpuThread(of: process)
@@ -30,17 +33,9 @@ struct VMStarts: Sendable {
                 running.insert(process)
                 firstRunning = firstRunning ?? MonotonicTime.now - start
             }
-            return running.count
+            guard let firstProcess, let firstRunning, running.count >= count else { return nil }
+            return VMStarts(firstProcess: firstProcess, firstRunning: firstRunning, lastRunning: MonotonicTime.now - start)
         }
-        // The later starts need less precision, and the polling takes CPU time from them.
-        for (expected, milliseconds) in [(1, 5), (count, 50)] {
-            var timeout: BenchError { BenchError("Only \(running.count) of \(count) VMs were running on \(node.name) after 60 s.") }
-            try await poll(within: .seconds(start + 60 - MonotonicTime.now), every: .milliseconds(milliseconds), else: timeout) {
-                runningCount() >= expected
-            }
-        }
-        let last = MonotonicTime.now - start
-        return VMStarts(firstProcess: firstProcess ?? last, firstRunning: firstRunning ?? last, lastRunning: last)
     }
 
     /// Returns the directory of a vCPU thread in `/proc`, or nil if the process has none or has exited.
