@@ -74,6 +74,7 @@ actor FakeNode {
     func floodChannels() { isFlooding = true }
     private var report = Samples.report
     /// Makes the node lose quorum.
+    func rejectNodes(because problem: String) { report.nodeAdditionProblem = problem }
     func closePartition() { report.isOpen = false }
     /// The requester of each change to a user.
     private(set) var requesters: [String?] = []

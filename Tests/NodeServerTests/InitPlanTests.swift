@@ -26,6 +26,8 @@ final class InitPlanTests {
         var plan = try await makePlan(options, on: state)
         #expect(plan.cluster?.rawValue == "n1" && plan.volume?.byteCount == 1 << 30 && plan.user?.rawValue == "admin")
         #expect(try FileManager.default.contentsOfDirectory(atPath: directory).isEmpty)
+        #expect(plan.warnings.contains { $0.contains("--cluster") })
+        #expect(try await makePlan(options + " --cluster prod", on: state).warnings.isEmpty)
         state.cluster = "n1"
         plan = try await makePlan(options, on: state)
         #expect(plan.cluster == nil && plan.steps.count == 2)

@@ -68,6 +68,15 @@ struct ValidationCommandTests {
         }
     }
 
+    @Test("A cluster that accepts no other node rejects it before the validation") func localVolume() async throws {
+        try await RunningServer.with { server in
+            await server.node.rejectNodes(because: "The volume is local.")
+            let run = await CommandRun.apus(Self.add, socket: server.socketPath)
+            #expect(run.status == 1 && run.errors == "apus: The volume is local.\n", "\(run)")
+            #expect(await server.node.asked == ["GET /v1/cluster"])
+        }
+    }
+
     @Test(
         "On a terminal the operator is asked, and anything but yes is no",
         arguments: [("y\n", true), ("yes\n", true), ("\n", false), ("n\n", false), ("what?\n", false), ("\u{04}", false)])

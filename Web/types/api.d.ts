@@ -155,6 +155,7 @@ interface ClusterStatusReport {
   memoryRevision?: string
   model: QuorumModel
   node: string  // The responding node.
+  nodeAdditionProblem?: string  // Why the cluster cannot accept another node. Absent if it can.
   nodes: ClusterMemberLine[]
   otherWarnings?: string[]
   protection?: ProtectionReport

@@ -2,14 +2,15 @@ import { h, together, useState } from '../parts/element.js'
 import { pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { order } from '../state/orders.js'
-import { useStore } from '../state/store.js'
+import { useCluster, useStore } from '../state/store.js'
 import { ChangeProgress, useChange } from './change.js'
 import { PriorValidation, isSettled, usePriorRun } from './prior-validation.js'
 import { ServerWords } from './server-words.js'
-import { Close, ShellLine, Wizard, useStep } from './wizard.js'
+import { Close, Problem, ShellLine, Wizard, useStep } from './wizard.js'
 
 export function AddNode() {
   const cluster = useStore(state => state.session?.cluster)
+  const obstacle = useCluster().status?.nodeAdditionProblem
   const { work, goTo } = useStep()
   const [words, setWords] = useState(/** @type {string[]} */ ([]))
   const [prior, setPrior] = useState(/** @type {import('./prior-validation.js').Prior} */ ({}))
@@ -21,7 +22,8 @@ export function AddNode() {
   }
   return h(Wizard, {
     title: 'Add node', note: `Cluster ${cluster}`, cancel: pageOf('nodes'), steps: [
-      { title: 'Select node', isReady: words.length === 1, show: () => together(
+      { title: 'Select node', isReady: words.length === 1 && !obstacle, show: () => together(
+        h(Problem, { text: obstacle }),
         h('p', 'Add a standalone node that has Apus installed. It needs the same networks and shared disks as the other nodes.'),
         h(ServerWords, { words, setWords, most: 1 })) },
       {

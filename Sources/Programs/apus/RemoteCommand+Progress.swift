@@ -22,6 +22,6 @@ extension RemoteCommand {
         let status = try await CreateMachine.showingProgress(of: request.definition.name, asking: client) {
             try await request.withPlacement { try await client.createMachine($0) }
         }
-        try show(status) { "\(status.machine.name) was created. Start it with: apus vm start \(status.machine.name)" }
+        try show(status) { "\(status.machine.name) was created. \(status.nextStep)" }
     }
 }

@@ -49,6 +49,8 @@ public struct ClusterStatusReport: Hashable, Sendable, Codable {
     public var memoryRevision: Revision?
     /// The revision of the settings of automatic balancing.
     public var balancingRevision: Revision?
+    /// Why the cluster cannot accept another node. Absent if it can.
+    public var nodeAdditionProblem: String?
     public var warnings: [String]
     /// The ``warnings`` that ``protection`` does not list as problems; nil from an older version.
     public var otherWarnings: [String]?

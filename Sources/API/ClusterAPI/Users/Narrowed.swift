@@ -164,6 +164,7 @@ extension ClusterStatusReport: Narrowed {
         seen.shortages = nil
         seen.protection = protection?.narrowed(to: sight)
         seen.otherWarnings = nil
+        seen.nodeAdditionProblem = nil
         seen.failoverObstacles = failoverObstacles?.filter { sight.sees($0.machine) }.map {
             FailoverObstacle(machine: $0.machine, cause: $0.cause, reason: sight.text($0.reason))
         }

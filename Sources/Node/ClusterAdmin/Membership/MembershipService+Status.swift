@@ -79,6 +79,7 @@ extension MembershipService {
         report.quorumRevision = state.revision(of: .quorum)
         report.memoryRevision = state.revision(of: .memory)
         report.balancingRevision = state.revision(of: .balancing)
+        report.nodeAdditionProblem = state.nodeAdditionProblem
         report.isIsolated = isIsolated
         report.stopsPausedVMs = state.pauseLimitSeconds != nil
         report.isolationLimitSeconds = state.isolationLimitSeconds

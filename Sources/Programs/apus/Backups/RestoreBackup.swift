@@ -120,7 +120,7 @@ struct RestoreBackup: RemoteCommand {
         }
         try show(status) {
             stopped
-                ? "\(name) was restored. Start it with: apus vm start \(name)"
+                ? "\(name) was restored. \(status.nextStep)"
                 : "\(name) is running on \(status.owner?.rawValue ?? "-"). Its disks are being restored in the background. "
                     + "To see the progress, run: apus vm show \(name)"
         }

@@ -75,7 +75,7 @@ struct RestoreMachine: RemoteCommand {
         let note = changed.map { " Network adapter \($0.name) has the new MAC address \($0.mac)." }.joined()
         let next =
             status.replication?.role.mayRun == false
-            ? "It belongs to another site. See: apus replica list" : "Start it with: apus vm start \(status.machine.name)"
+            ? "It belongs to another site. See: apus replica list" : status.nextStep
         try show(status) { "\(status.machine.name) was restored.\(note) \(next)" }
     }
 

@@ -116,4 +116,11 @@ extension VMStatus {
         if machine.definition.isTemplate == true { return "template" }
         return savedAt != nil ? "saved" : state.rawValue
     }
+
+    /// What to do next with a VM that was created or restored. A template cannot start.
+    var nextStep: String {
+        let name = machine.name
+        return machine.definition.isTemplate == true
+            ? "Deploy a VM from it with: apus vm deploy \(name) NAME" : "Start it with: apus vm start \(name)"
+    }
 }

@@ -61,6 +61,8 @@ struct AddNode: RemoteCommand {
         guard words.count == 1, let token = words.first else {
             throw ValidationError("You can add only one node at a time, but standard input contains \(words.count) join tokens.")
         }
+        // Validation takes minutes, so check this first. If the status is unavailable, the requests below report the reason.
+        if let problem = try? await client.clusterStatus().nodeAdditionProblem { throw CommandFailure(message: problem) }
         let validation = try await prior.validate([token], asking: client, isQuiet: connection.json)
         try await follow(
             try await client.call(Endpoints.addNode, body: AddNodeRequest(token: token, validation: validation)), asking: client)

@@ -19,11 +19,13 @@ struct InitCommand: AsyncParsableCommand {
 
             EXAMPLES
               apus init
+              apus init --cluster prod
               apus init --volume /srv/vms/local.img --size 500GiB
               apus init --volume /dev/sdb --user anna --password-file secret.txt
             """)
     @Option(help: "Set the node name. (default: the host name)", transform: NodeName.parse) var name: NodeName?
-    @Option(help: "Set the cluster name. (default: the node name)", transform: ClusterName.parse) var cluster: ClusterName?
+    @Option(help: "Set the cluster name, which you cannot change later. (default: the node name)", transform: ClusterName.parse)
+    var cluster: ClusterName?
     @Option(help: "Set the permanent IP address of the node. (default: the host's address, if it has only one)") var address: String?
     @Option(help: "Set the address for incoming migration traffic. (default: --address)") var migrationAddress: String?
     @Option(

@@ -33,6 +33,9 @@ struct InitPlan {
             do { cluster = try options.cluster ?? ClusterName(node.rawValue) } catch {
                 throw CommandFailure(message: "\(error) Specify a cluster name with --cluster.")
             }
+            if options.cluster == nil {
+                warnings.append("The cluster is named after this node, and you cannot rename it later. To choose a name, use --cluster.")
+            }
         }
         volume = try await FirstVolume.request(for: options, existing: state?.volumes ?? [:])
         let users = state?.users ?? [:]
