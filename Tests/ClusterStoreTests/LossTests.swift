@@ -14,7 +14,7 @@ struct LossTests {
     func fresh() async throws {
         try await withFolder { folder in
             var store = try await openStore(folder)
-            #expect(try await store.isFresh)
+            #expect(try await store.memory == .fresh)
             try await store.make([.promise(epoch: 3)])
             try await store.close()
             store = try await openStore(folder)
@@ -57,7 +57,7 @@ struct LossTests {
             }
             for _ in 0..<2 {
                 store = try await openStore(folder)
-                #expect(try await store.wasLost)
+                #expect(try await store.memory == .lost)
                 #expect(try await store.position == ReplicaPosition())
                 try await store.close()
             }
@@ -126,7 +126,7 @@ struct LossTests {
             #expect(FileSet(of: folder).database == files.database)
             #expect(try ConfigurationStore.quarantine(folder: folder) != nil)
             let anew = try await openStore(folder)
-            #expect(try await anew.wasLost)
+            #expect(try await anew.memory == .lost)
             try await anew.close()
         }
     }

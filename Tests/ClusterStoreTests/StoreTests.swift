@@ -126,7 +126,7 @@ struct StoreTests {
             }
             try queue.close()
             let store = try await openStore(folder)
-            #expect(try await store.isFresh)
+            #expect(try await store.memory == .fresh)
             try await store.close()
         }
     }

@@ -49,15 +49,12 @@ struct NVMeTests {
         return try NVMeReservationReport(parsing: bytes)
     }
 
-    @Test("The report answers READ KEYS, READ RESERVATION and READ FULL STATUS")
+    @Test("The report answers READ KEYS and READ RESERVATION")
     func reading() throws {
         let one = try report(type: 3, [(0xa1, false), (0xb2, true)])
         #expect(try RegisteredKeys(parsing: one.keys).keys.map(\.rawValue) == [0xa1, 0xb2])
         let holder = CurrentReservation.Holder(key: ReservationKey(rawValue: 0xb2), type: .writeExclusiveRegistrantsOnly)
         #expect(try CurrentReservation(parsing: one.reservation) == CurrentReservation(generation: 9, holder: holder))
-        let status = try FullReservationStatus(parsing: one.fullStatus)
-        #expect(status.registrations.map(\.holdsReservation) == [false, true] && status.registrations.allSatisfy(\.coversAllPorts))
-        #expect(status.registrations.last?.transportID.suffix(16) == ArraySlice([UInt8](repeating: 0xb2, count: 16)))
 
         let all = try report(type: 5, [(0xa1, true), (0xb2, true)])
         #expect(try CurrentReservation(parsing: all.reservation).holder == .init(key: .none, type: .writeExclusiveAllRegistrants))

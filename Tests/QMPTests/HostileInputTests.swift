@@ -217,7 +217,7 @@ struct HostileInputTests {
         #expect(new.kind == .other && new.name == "NEW_EVENT")
         #expect(new.data == ["big": .unsigned(.max), "real": .number(-0.5), "none": .null, "list": [1, "a", true]])
         let stop = try #require(await events.next())
-        #expect(stop.kind == .stop && stop.microsecondsSince1970 == nil && stop.date == nil)
+        #expect(stop.kind == .stop && stop.microsecondsSince1970 == nil)
         #expect(await events.next()?.kind == .reset(reason: .init(name: "cosmic-ray"), byGuest: true))
     }
 }

@@ -41,12 +41,13 @@ struct TranscriptTests {
             #expect(try await client.execute(.queryStatus).status == .paused)
             try await client.execute(.cont)
             try await client.execute(.announceSelf())
-            try await client.execute(.secret(id: "s0", file: "/run/apus/secret.txt"))
+            try await client.execute(
+                QMPCommands.ObjectAdd(type: "secret", id: "s0", properties: ["file": "/run/apus/secret.txt", "format": "raw"]))
             try await client.execute(.objectDel(id: "s0"))
             #expect(
                 try await refusal(client, .objectDel(id: "s0"))
                     == .refused(class: "GenericError", text: "object 's0' not found", command: "object-del"))
-            try await client.execute(.authorizeOnly(id: "a0", identity: "CN=node-a"))
+            try await client.execute(QMPCommands.ObjectAdd(type: "authz-simple", id: "a0", properties: ["identity": "CN=node-a"]))
             let credentials = try await refusal(client, .tlsCredentialsX509(id: "t0", directory: "/nonexistent", endpoint: .client))
             #expect(credentials.description.contains("Unable to access credentials /nonexistent/ca-cert.pem"))
             try await client.execute(.blockdevAdd(["driver": "null-co", "node-name": "null0", "size": 1_048_576]))

@@ -17,7 +17,7 @@ struct CommandTests {
             (.read16(at: 0x0102_0304_0506_0708, blockCount: 9, blockByteCount: 512), "88000102030405060708000000090000"),
             (.synchronizeCache16, "91000000000000000000000000000000"),
             (.readKeys, "5e000000000000200000"), (.readReservation, "5e010000000000200000"),
-            (.reportReservationCapabilities, "5e020000000000200000"), (.readFullReservationStatus, "5e030000000000200000"),
+            (.reportReservationCapabilities, "5e020000000000200000"),
         ])
     func descriptorBlock(command: SCSICommand, expected: String) {
         #expect(hex(command.descriptorBlock) == expected, "\(command.name)")

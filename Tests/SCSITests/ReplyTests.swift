@@ -94,8 +94,7 @@ struct ReplyTests {
             attempt { _ = try RegisteredKeys(parsing: $0) }
             attempt { _ = try CurrentReservation(parsing: $0) }
             attempt { _ = try ReservationCapabilities(parsing: $0) }
-            attempt { _ = try FullReservationStatus(parsing: $0) }
         }
-        #expect(accepted < 12 * (96 + 1), "parsers accept everything")
+        #expect(accepted < 11 * (96 + 1), "parsers accept everything")
     }
 }

@@ -35,21 +35,4 @@ struct ReservationTests {
         #expect(try ReservationCapabilities(parsing: bytes("0008 0d 01 ea01 0000")).types == nil)
         #expect(try ReservationCapabilities(parsing: bytes("0008 0d 01 ea01 0000")).canPersistThroughPowerLoss)
     }
-
-    @Test("READ FULL STATUS: descriptors of different lengths")
-    func fullStatus() throws {
-        let one = bytes("4150555300010001 00000000 01 05 00000000 0001 00000004 05000000")
-        let two = bytes("4150555300020001 00000000 02 00 00000000 0002 00000000")
-        let found = try FullReservationStatus(parsing: bytes("00000009 00000034") + one + two)
-        #expect(found.registrations.map(\.holdsReservation) == [true, false])
-        #expect(found.registrations.map(\.type) == [.writeExclusiveRegistrantsOnly, nil])
-        #expect(found.registrations.map(\.coversAllPorts) == [false, true])
-        #expect(found.registrations.first?.transportID == [5, 0, 0, 0])
-    }
-
-    @Test("READ FULL STATUS: a descriptor that reaches beyond the list")
-    func hostileFullStatus() {
-        let one = bytes("4150555300010001 00000000 01 05 00000000 0001 ffffffff")
-        #expect(throws: MalformedData.self) { try FullReservationStatus(parsing: bytes("00000009 00000018") + one) }
-    }
 }

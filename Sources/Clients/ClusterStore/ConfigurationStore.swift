@@ -62,14 +62,6 @@ public actor ConfigurationStore {
     public var memory: ReplicaMemory {
         get throws(StoreError) { try usable().position.memory }
     }
-    /// Never held anything: see ``ReplicaMemory/fresh``.
-    public var isFresh: Bool {
-        get throws(StoreError) { try memory == .fresh }
-    }
-    /// Forgot what it held: see ``ReplicaMemory/lost``.
-    public var wasLost: Bool {
-        get throws(StoreError) { try memory == .lost }
-    }
     /// How far this replica is.
     public var position: ReplicaPosition {
         get throws(StoreError) { try usable().position.replica }

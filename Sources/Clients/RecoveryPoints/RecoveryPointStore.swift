@@ -13,8 +13,6 @@ public final class RecoveryPointStore: Sendable {
 
     /// The unit of writes and hashes.
     public static let blockByteCount = 64 << 10
-    /// A journal of this size is sufficient for the first copy.
-    public static let minimumJournalByteCount: UInt64 = 1 << 20
 
     let shared: SharedState
     private let grow: Grow

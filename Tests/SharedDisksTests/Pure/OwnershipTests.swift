@@ -88,12 +88,10 @@ struct OwnershipTests {
         let offset = Int(VolumeLayout.ownershipOffset(slot: slot.index, copy: 0))
         target.edit { unit in for copy in 0..<2 { unit.bytes[offset + copy * 4_096 + 100] ^= 0xff } }
         await #expect(throws: VolumeError.self) { try await volume.readOwnership(slot) }
-        await #expect(throws: VolumeError.self) { try await volume.clearSlot(slot) }
+        await #expect(throws: VolumeError.self) { try await volume.clearAlone(slot) }
         await #expect(throws: OwnershipWriteError.self) { try await volume.writeOwnership(slot, Self.record(2)) }
         let other = try await volume.claimSlot(vmID: UUID(), owner: Self.nodes[0])
         #expect(other.index != slot.index)
-        try await volume.clearSlot(slot, evenIfUnreadable: true)
-        #expect(try await volume.readOwnership(slot) == nil)
     }
 
     @Test("Old epochs, other machines, free slots and slots of other disks are refused before anything is written")
@@ -120,7 +118,7 @@ struct OwnershipTests {
     func epochGoesOn() async throws {
         let (_, volume, slot) = try await Self.claimed()
         try await volume.writeOwnership(slot, Self.record(9))
-        try await volume.clearSlot(slot)
+        try await volume.clearAlone(slot)
         #expect(try await volume.readOwnership(slot) == nil)
         let vm = UUID()
         #expect(try await volume.claimSlot(vmID: vm, owner: Self.nodes[0]) == slot)

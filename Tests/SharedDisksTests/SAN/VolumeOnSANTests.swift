@@ -2,8 +2,9 @@ import ClusterModel
 import Foundation
 import ISCSI
 import SCSI
-import SharedDisks
 import Testing
+
+@testable import SharedDisks
 
 /// Real tgt and real tools: what we write is what others read, and what others wrote is not destroyed.
 @Suite("A Cluster Shared Volume on a SAN", .serialized, .timeLimit(.minutes(4)))
@@ -119,7 +120,7 @@ struct VolumeOnSANTests {
             await #expect(throws: OwnershipWriteError.self) {
                 try await volumeA.writeOwnership(slot, OwnershipRecord(vmID: vm, owner: nodeA, epoch: 40))
             }
-            try await volumeA.clearSlot(slot)
+            try await volumeA.clearAlone(slot)
             #expect(try await volumeB.readOwnership(slot) == nil)
             await a.close()
             await b.close()

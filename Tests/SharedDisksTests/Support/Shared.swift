@@ -17,5 +17,4 @@ final class Steps: Sendable {
     private let values = Mutex<[UInt64]>([])
     func add(_ done: UInt64, _ total: UInt64) { values.withLock { $0.append(done) } }
     var last: UInt64? { values.withLock { $0.last } }
-    var isRising: Bool { values.withLock { values in zip(values, values.dropFirst()).allSatisfy { $0 < $1 } } }
 }

@@ -100,8 +100,6 @@ final class VolumeDirectory: Sendable {
 
     // MARK: Files
 
-    func openVolumeFile() throws(EmulatedDiskError) -> LocalFile { try open(Self.volumeName, flags: O_RDWR) }
-
     func open(_ file: UUID) throws(EmulatedDiskError) -> LocalFile { try open(name(of: file), flags: O_RDWR) }
 
     /// Returns nil if the file does not exist.

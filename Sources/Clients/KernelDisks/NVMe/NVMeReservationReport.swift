@@ -5,8 +5,6 @@ struct NVMeReservationReport: Hashable, Sendable {
     struct Registrant: Hashable, Sendable {
         var key: ReservationKey
         var holdsReservation: Bool
-        /// Of the host, with all of its paths.
-        var host: [UInt8]
     }
     var generation: UInt32
     /// Nil when the namespace is not reserved.
@@ -34,8 +32,7 @@ struct NVMeReservationReport: Hashable, Sendable {
             registrants.append(
                 Registrant(
                     key: ReservationKey(rawValue: try reader.littleEndian(at: start + 8)),
-                    holdsReservation: try reader.byte(at: start + 2) & 1 != 0,
-                    host: [UInt8](try reader.slice(at: start + 16, count: 16))))
+                    holdsReservation: try reader.byte(at: start + 2) & 1 != 0))
         }
     }
 
@@ -50,21 +47,6 @@ struct NVMeReservationReport: Hashable, Sendable {
         let holder = isOfAll ? nil : registrants.first { $0.holdsReservation }
         let key = [UInt8](bigEndian: holder?.key.rawValue ?? 0)
         return list(key + [0, 0, 0, 0, 0, type.rawValue, 0, 0])
-    }
-
-    /// READ FULL STATUS (SPC-4 6.15.5): hosts where SCSI has initiator ports.
-    var fullStatus: [UInt8] {
-        var body: [UInt8] = []
-        for registrant in registrants {
-            body.append(bigEndian: registrant.key.rawValue)
-            // Registered through every port (ALL_TG_PT), and whether it holds the reservation.
-            body += [0, 0, 0, 0, registrant.holdsReservation ? 3 : 2, registrant.holdsReservation ? type?.rawValue ?? 0 : 0]
-            body += [0, 0, 0, 0, 0, 0]
-            body.append(bigEndian: UInt32(24))
-            // A name of no SCSI protocol.
-            body += [0x0f, 0, 0, 0, 0, 0, 0, 0] + registrant.host
-        }
-        return list(body)
     }
 
     private func list(_ body: [UInt8]) -> [UInt8] {

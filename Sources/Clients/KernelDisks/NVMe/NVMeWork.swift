@@ -75,7 +75,6 @@ struct NVMeWork: Sendable {
         case 0: return report.keys
         case 1: return report.reservation
         case 2: return try identity().reservationCapabilities(persistsNow: report.persistsThroughPowerLoss)
-        case 3: return report.fullStatus
         default: return nil
         }
     }

@@ -60,10 +60,6 @@ extension QMPCommands {
         public static let isOutOfBand = true
         public var uri: String
     }
-    public struct MigratePause: QMPCommand {
-        public static let name = "migrate-pause"
-        public static let isOutOfBand = true
-    }
     public struct MigrateSetCapabilities: QMPCommand {
         public static let name = "migrate-set-capabilities"
         public var capabilities: [QMPMigrationCapabilityState]
@@ -84,10 +80,6 @@ extension QMPCommands {
         private struct Instances: Encodable {
             var instances = [["type": "migration"]]
         }
-    }
-    public struct QueryMigrateParameters: QMPCommand {
-        public typealias Reply = QMPMigrationParameters
-        public static let name = "query-migrate-parameters"
     }
     public struct QueryMigrate: QMPCommand {
         public typealias Reply = QMPMigrationInfo
@@ -125,10 +117,6 @@ extension QMPCommand where Self == QMPCommands.MigrateRecover {
     /// On the destination of a paused post-copy migration: listens at `uri` for the source's new attempt.
     public static func migrateRecover(at uri: String) -> Self { Self(uri: uri) }
 }
-extension QMPCommand where Self == QMPCommands.MigratePause {
-    /// Cuts a post-copy migration whose link hangs, so that it can be recovered over another one.
-    public static var migratePause: Self { Self() }
-}
 extension QMPCommand where Self == QMPCommands.MigrateSetCapabilities {
     /// Those not named stay as they are.
     public static func migrateSetCapabilities(_ states: [QMPMigrationCapability: Bool]) -> Self {
@@ -144,5 +132,4 @@ extension QMPCommand where Self == QMPCommands.MigrateSetParameters {
     /// Those that are nil stay as they are.
     public static func migrateSetParameters(_ parameters: QMPMigrationParameters) -> Self { Self(parameters: parameters) }
 }
-extension QMPCommand where Self == QMPCommands.QueryMigrateParameters { public static var queryMigrateParameters: Self { Self() } }
 extension QMPCommand where Self == QMPCommands.QueryMigrate { public static var queryMigrate: Self { Self() } }

@@ -51,16 +51,6 @@ extension QMPCommand where Self == QMPCommands.ObjectAdd {
         if let priority { properties["priority"] = .text(priority) }
         return Self(type: "tls-creds-x509", id: id, properties: properties)
     }
-
-    /// A secret that QEMU reads from a file, so that it shows up neither in the list of processes nor in a log.
-    public static func secret(id: String, file: String) -> Self {
-        Self(type: "secret", id: id, properties: ["file": .text(file), "format": "raw"])
-    }
-
-    /// Admits one identity. For TLS that is the distinguished name of the client's certificate, for example "CN=node-a".
-    public static func authorizeOnly(id: String, identity: String) -> Self {
-        Self(type: "authz-simple", id: id, properties: ["identity": .text(identity)])
-    }
 }
 extension QMPCommand where Self == QMPCommands.ObjectDel {
     public static func objectDel(id: String) -> Self { Self(id: id) }

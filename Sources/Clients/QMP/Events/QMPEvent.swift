@@ -18,11 +18,6 @@ public struct QMPEvent: Hashable, Sendable {
         self.kind = kind
     }
 
-    /// ``microsecondsSince1970`` as a date.
-    public var date: Date? {
-        microsecondsSince1970.map { Date(timeIntervalSince1970: Double($0) / 1_000_000) }
-    }
-
     /// The events that are used here, with their data (QEMU QMP reference manual 7.2).
     public enum Kind: Hashable, Sendable {
         /// The vCPUs stopped. Its time is the cut of a switchover.

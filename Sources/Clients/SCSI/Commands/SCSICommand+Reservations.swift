@@ -5,8 +5,6 @@ extension SCSICommand {
     public static func readKeys(byteCount: UInt16) -> SCSICommand { reserveIn(0, "READ KEYS", byteCount: byteCount) }
     public static let readReservation = reserveIn(1, "READ RESERVATION")
     public static let reportReservationCapabilities = reserveIn(2, "REPORT CAPABILITIES")
-    /// Not implemented by tgt 1.0, which answers ILLEGAL REQUEST.
-    public static let readFullReservationStatus = reserveIn(3, "READ FULL STATUS")
 
     /// PERSISTENT RESERVE OUT.
     public static func reserve(_ action: ReservationAction) -> SCSICommand {

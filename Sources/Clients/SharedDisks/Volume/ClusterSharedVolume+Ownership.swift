@@ -68,32 +68,13 @@ extension ClusterSharedVolume {
         if case .owned(let record) = try await copies(slot).meaning { record.vmID } else { nil }
     }
 
-    /// Coordinator only: gives a slot back. Its epoch goes on rising, so that a late write of the old owner can be told.
-    ///
-    /// - Parameter evenIfUnreadable: The operator has made sure that the machine runs nowhere.
-    public func clearSlot(
-        _ slot: OwnershipSlot, evenIfUnreadable: Bool = false, within limit: Duration = DiskPatience.change
-    ) async throws(VolumeError) {
-        try await gate.run { () throws(VolumeError) in
-            try await self.clearAlone(slot, evenIfUnreadable: evenIfUnreadable, within: limit)
-        }
-    }
-
-    /// As ``clearSlot(_:evenIfUnreadable:within:)``, for whoever has passed the gate.
-    func clearAlone(
-        _ slot: OwnershipSlot, evenIfUnreadable: Bool = false, within limit: Duration = DiskPatience.change
-    ) async throws(VolumeError) {
+    /// Frees a slot. Its epoch keeps rising, so that a late write of the previous owner is detected. The caller must hold the gate.
+    func clearAlone(_ slot: OwnershipSlot) async throws(VolumeError) {
         let copies = try await copies(slot)
         switch copies.meaning {
         case .free: return
-        case .owned(let record): try await put(.released(epoch: record.epoch + 1), copies: copies, in: slot, within: limit)
-        case .unreadable(let why):
-            guard evenIfUnreadable else { throw .recordUnreadable(slot, why) }
-            let epoch = (copies.copies.compactMap(\.epoch).max() ?? 0) + 1
-            for _ in 0..<2 {
-                // Both copies: contradicting ones would contradict on.
-                try await put(.released(epoch: epoch), copies: try await self.copies(slot), in: slot, within: limit)
-            }
+        case .owned(let record): try await put(.released(epoch: record.epoch + 1), copies: copies, in: slot, within: DiskPatience.change)
+        case .unreadable(let why): throw .recordUnreadable(slot, why)
         }
     }
 
