@@ -38,20 +38,11 @@ actor ProbeSession {
             self.device = device
             if let lastRing { await device.follow(lastRing) }
         case "vote": try await withDevice { await $0.set(vote: words.first == "-" ? nil : words.first == "1") }
-        case "unregister":
-            let name = words.first ?? "apus-disk"
-            await device?.stop()
-            device = nil
-            try await connected().unregisterDevice(name)
         case "stale-vote": try await connected().poll(device: words[0], castsVote: true, for: RingID(representative: 1, sequence: 1))
         case "info":
             let limit = Duration.milliseconds(words.count > 1 ? try number(words, 1) as Int : 5_000)
             return describe(try await connected().info(of: CorosyncNodeID(rawValue: try number(words, 0)), within: limit))
         case "set-expected": try await connected().setExpectedVotes(try number(words, 0))
-        case "set-votes": try await connected().setVotes(try number(words, 1), of: CorosyncNodeID(rawValue: try number(words, 0)))
-        case "map":
-            let map: ConfigurationMap.Map = words.dropFirst().first == "statistics" ? .statistics : .configuration
-            return ["values": .map(try await self.map.values(prefix: words[0], in: map).mapValues(\.description))]
         case "value": return ["value": .string(try await map.value(words[0]).map { "\($0)" } ?? "none")]
         case "links":
             let others = try words.map { CorosyncNodeID(rawValue: try number([$0], 0)) }
@@ -60,8 +51,6 @@ actor ProbeSession {
                     try await control.links(to: others).map { "\($0.node)/\($0.link) \($0.isConnected ? "up" : "down") mtu \($0.mtu)" })
             ]
         case "reload": try await control.reload()
-        case "node": return ["node": .number(Int(try await control.localNode().rawValue))]
-        case "kill-node": try await control.kill(CorosyncNodeID(rawValue: try number(words, 0)), reason: "a test")
         case "start": return ["state": .string("\(try await process(words).start())")]
         case "stop": try await process(words).stop()
         case "state": return ["state": .string("\(try process(words).state())")]

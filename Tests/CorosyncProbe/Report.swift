@@ -8,7 +8,6 @@ struct Report {
         case bool(Bool)
         case numbers([Int])
         case strings([String])
-        case map([String: String])
 
         func encode(to encoder: any Encoder) throws {
             var container = encoder.singleValueContainer()
@@ -18,7 +17,6 @@ struct Report {
             case .bool(let value): try container.encode(value)
             case .numbers(let value): try container.encode(value)
             case .strings(let value): try container.encode(value)
-            case .map(let value): try container.encode(value)
             }
         }
     }

@@ -133,12 +133,6 @@ extension RealCorosync {
                 #expect(try await one.probe.reply("reload").error?.contains("CS_ERR_INVALID_PARAM") == true)
                 try await one.expect(quorate: true, total: 4, "nothing has changed")
                 try cluster.node(1).files.write(larger, replacesDamaged: true)
-
-                // A member that still hears us can be told to go.
-                let before = one.probe.mark
-                try await one.probe.ask("kill-node 3")
-                try await one.ring([1, 2], after: before)
-                try await three.probe.line("the event lost") { $0.event == "quorum-lost" }
             }
         }
 
@@ -156,8 +150,7 @@ extension RealCorosync {
                 try await cluster.heal(2, link: 0)
                 try await waitForLinks(probe, ["2/0 up", "2/1 up"])
                 #expect(try await probe.ask("value runtime.config.totem.token").value == "2000")
-                let members = try await probe.ask("map runtime.members.2.").values ?? [:]
-                #expect(members["runtime.members.2.status"] == "joined")
+                #expect(try await probe.ask("value runtime.members.2.status").value == "joined")
                 #expect(try await probe.ask("value no.such.key").value == "none")
             }
         }

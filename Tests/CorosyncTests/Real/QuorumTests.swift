@@ -36,8 +36,6 @@ extension RealCorosync {
                 #expect(ContinuousClock.now - beforeVote >= .milliseconds(900), "The last vote counts until its timeout of 1 s.")
                 try await one.vote("1")
                 try await one.expect(quorate: true, "it came back")
-                try await one.probe.ask("unregister")
-                try await one.expect(quorate: false, "unregistered")
             }
         }
 
@@ -137,13 +135,6 @@ extension RealCorosync {
 
                 try cluster.node(3).kill()
                 try await one.expect(quorate: true, total: 3, "3 died")
-                try await one.probe.ask("set-votes 3 0")
-                // The call returns before its message has reached the other node.
-                let deadline = ContinuousClock.now + .seconds(15)
-                while try await two.probe.ask("info 3").votes != 0 {
-                    try #require(ContinuousClock.now < deadline, "Node 2 did not receive the new votes of node 3.")
-                    try await Task.sleep(for: .milliseconds(20))
-                }
                 #expect(try await two.probe.ask("info 2").expected == 4)
                 try await one.probe.ask("set-expected 3")
                 try await two.probe.line("expected votes at 2") { $0.event == "expected" && $0.votes == 3 }

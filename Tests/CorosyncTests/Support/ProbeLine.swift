@@ -24,7 +24,6 @@ struct ProbeLine: Decodable, Sendable {
     var quorum: Int?
     var deviceVotes: Int?
     var value: String?
-    var values: [String: String]?
     var links: [String]?
     var state: String?
     var sent: Int?

@@ -28,32 +28,19 @@ public enum ConfigurationValue: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// Reads Corosync's configuration and statistics at run time (cmap, cmap_keys(7)). Connects when it is used, and again after a restart.
+/// Reads Corosync's configuration at run time (cmap, cmap_keys(7)). Connects when it is used, and again after a restart.
 public final class ConfigurationMap: Sendable {
-    public enum Map: Hashable, Sendable { case configuration, statistics }
-    private let configuration: LibraryConnection<cmap_handle_t>
-    private let statistics: LibraryConnection<cmap_handle_t>
+    private let connection = LibraryConnection<cmap_handle_t>(
+        label: "apus-cmap", call: "cmap_initialize_map", none: 0, initialize: { cmap_initialize_map(&$0, CMAP_MAP_DEFAULT) },
+        finalize: { _ = cmap_finalize($0) })
 
-    public init() {
-        configuration = Self.connection(CMAP_MAP_DEFAULT)
-        statistics = Self.connection(CMAP_MAP_STATS)
-    }
-
-    private static func connection(_ map: cmap_map_t) -> LibraryConnection<cmap_handle_t> {
-        LibraryConnection(
-            label: "apus-cmap", call: "cmap_initialize_map", none: 0, initialize: { cmap_initialize_map(&$0, map) },
-            finalize: { _ = cmap_finalize($0) })
-    }
-
-    private func connection(_ map: Map) -> LibraryConnection<cmap_handle_t> { map == .configuration ? configuration : statistics }
+    public init() {}
 
     /// - Returns: nil when there is no such key.
-    public func value(
-        _ key: String, in map: Map = .configuration, within limit: Duration = .seconds(5)
-    ) async throws(CorosyncError) -> ConfigurationValue? {
+    public func value(_ key: String, within limit: Duration = .seconds(5)) async throws(CorosyncError) -> ConfigurationValue? {
         guard (1...Int(CMAP_KEYNAME_MAXLEN)).contains(key.utf8.count), !key.utf8.contains(0) else { throw .invalidName(key) }
-        return try await connection(map).perform("cmap_get", within: limit) { handle throws(CorosyncError) in
-            try Self.read(handle, key, type: nil)
+        return try await connection.perform("cmap_get", within: limit) { handle throws(CorosyncError) in
+            try Self.read(handle, key)
         }
     }
 
@@ -62,32 +49,8 @@ public final class ConfigurationMap: Sendable {
         try await value(key, within: limit)?.integer
     }
 
-    /// All keys that begin with `prefix`. The match is one of text: `nodelist.node.1` also finds 10; end it with a dot.
-    public func values(
-        prefix: String, in map: Map = .configuration, within limit: Duration = .seconds(5)
-    ) async throws(CorosyncError) -> [String: ConfigurationValue] {
-        try await connection(map).perform("cmap_iter_init", within: limit) { handle throws(CorosyncError) in
-            var iterator: cmap_iter_handle_t = 0
-            try check("cmap_iter_init", cmap_iter_init(handle, prefix, &iterator))
-            defer { _ = cmap_iter_finalize(handle, iterator) }
-            var name = [CChar](repeating: 0, count: Int(CMAP_KEYNAME_MAXLEN) + 1)
-            var type = CMAP_VALUETYPE_UINT8
-            var values: [String: ConfigurationValue] = [:]
-            while true {
-                let code = cmap_iter_next(handle, iterator, &name, nil, &type)
-                if code == CS_ERR_NO_SECTIONS { return values }
-                try check("cmap_iter_next", code)
-                let key = String(decoding: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-                // A key may go between the two calls.
-                if let value = try Self.read(handle, key, type: type) { values[key] = value }
-            }
-        }
-    }
-
-    private static func read(
-        _ handle: cmap_handle_t, _ key: String, type known: cmap_value_types_t?
-    ) throws(CorosyncError) -> ConfigurationValue? {
-        var type = known ?? CMAP_VALUETYPE_UINT8
+    private static func read(_ handle: cmap_handle_t, _ key: String) throws(CorosyncError) -> ConfigurationValue? {
+        var type = CMAP_VALUETYPE_UINT8
         var count = 0
         let code = cmap_get(handle, key, nil, &count, &type)
         if code == CS_ERR_NOT_EXIST { return nil }

@@ -33,13 +33,6 @@ public final class CorosyncControl: Sendable {
         }
     }
 
-    /// Makes Corosync end on another member. It obeys only if it still hears us: this is no fencing.
-    public func kill(_ node: CorosyncNodeID, reason: String, within limit: Duration = .seconds(5)) async throws(CorosyncError) {
-        try await connection.perform("corosync_cfg_kill_node", within: limit) { handle throws(CorosyncError) in
-            try check("corosync_cfg_kill_node", corosync_cfg_kill_node(handle, node.rawValue, reason))
-        }
-    }
-
     /// How this node reaches others over its links: one question for each node.
     ///
     /// The statistics of cmap say the same under some forty keys for each link, each of which Corosync answers with a look at all of a link

@@ -39,12 +39,6 @@ extension Votequorum {
         try await perform("votequorum_qdevice_update", within: limit) { votequorum_qdevice_update($0, name, name) }
     }
 
-    /// Takes the device's vote back at once, without waiting for its timeout.
-    public nonisolated func unregisterDevice(_ name: String, within limit: Duration = .seconds(5)) async throws(CorosyncError) {
-        try checkDevice(name)
-        try await perform("votequorum_qdevice_unregister", within: limit) { votequorum_qdevice_unregister($0, name) }
-    }
-
     /// Sets the expected votes of **all** members at once, until a node joins or the configuration is reloaded.
     ///
     /// Measured with 3.1.7 and a quorum device, whose vote is part of all these numbers:
@@ -54,21 +48,11 @@ extension Votequorum {
     /// - When a node joins, the value rises to the votes then present, not to what the files say.
     /// - A node that starts expects what its own file says, so one that was absent while others lowered the value cannot become
     ///   quorate alone by it.
+    ///
+    /// To change the votes permanently, write `votes` and `expected_votes` into all files and reload. That lowers and raises them at run
+    /// time, also with a device, but never below the votes present.
     public nonisolated func setExpectedVotes(_ votes: UInt32, within limit: Duration = .seconds(5)) async throws(CorosyncError) {
         try await perform("votequorum_setexpected", within: limit) { votequorum_setexpected($0, votes) }
-    }
-
-    /// Sets a node's votes at all members, until that node starts anew or the configuration is reloaded (each node then takes its own
-    /// votes from its own file).
-    ///
-    /// Measured with 3.1.7: works for living and dead nodes alike; expected votes do not follow, neither down nor, for a dead node, at
-    /// all: lower them with ``setExpectedVotes(_:within:)`` afterwards. To do both at once and to stay, write `votes` and
-    /// `expected_votes` into all files and reload: that lowers and raises at run time, with a device too, but never below the votes
-    /// present.
-    public nonisolated func setVotes(
-        _ votes: UInt32, of node: CorosyncNodeID, within limit: Duration = .seconds(5)
-    ) async throws(CorosyncError) {
-        try await perform("votequorum_setvotes", within: limit) { votequorum_setvotes($0, node.rawValue, votes) }
     }
 
     private nonisolated func checkDevice(_ name: String) throws(CorosyncError) {
