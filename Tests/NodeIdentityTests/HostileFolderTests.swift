@@ -146,14 +146,15 @@ struct HostileFolderTests {
         #expect(isRightReason, "\(mistake): \(String(describing: error))")
     }
 
-    @Test("A damaged authority is refused", arguments: ["ca-cert.pem", "ca-key.pem", "stream-ca-cert.pem", "stream-ca-key.pem"])
-    func authority(file: String) throws {
-        let folder = try TemporaryFolder()
-        try CertificateAuthority.create(cluster: "lab", now: issuedAt).write(to: folder.path + "/a")
-        try CertificateAuthority.create(cluster: "lab", now: issuedAt).write(to: folder.path + "/b")
-        let path = folder.path + "/a/" + file
-        try replace(path, with: String(contentsOfFile: folder.path + "/b/" + file, encoding: .utf8))
-        #expect(throws: IdentityError.self) { try CertificateAuthority.load(from: folder.path + "/a", now: issuedAt) }
+    @Test("An authority with a certificate or key of another one is refused")
+    func mixedAuthority() throws {
+        let own = try CertificateAuthority.create(cluster: "lab", now: issuedAt).files()
+        let other = try CertificateAuthority.create(cluster: "lab", now: issuedAt).files()
+        for part in [\AuthorityFiles.clusterCertificate, \.clusterKey, \.streamCertificate, \.streamKey] {
+            var mixed = own
+            mixed[keyPath: part] = other[keyPath: part]
+            #expect(throws: IdentityError.self, "\(part)") { try CertificateAuthority(mixed, now: issuedAt) }
+        }
     }
 
     @Test(

@@ -58,22 +58,16 @@ struct NodeIdentityTests {
 
     @Test("An authority that was stored goes on issuing") func storedAuthority() throws {
         let folder = try TemporaryFolder()
-        try CertificateAuthority.create(cluster: "lab", now: issuedAt).write(to: folder.path + "/authority")
-        #expect(try mode(of: folder.path + "/authority") == 0o700)
-        let authority = try CertificateAuthority.load(from: folder.path + "/authority", now: issuedAt)
+        let authority = try CertificateAuthority(CertificateAuthority.create(cluster: "lab", now: issuedAt).files(), now: issuedAt)
         #expect(authority.cluster == "lab")
         try authority.issueNodeCertificate(node: "n2", addresses: ["fd00::12"], now: issuedAt).write(to: folder.path + "/n2")
         #expect(try NodeIdentity.load(from: folder.path + "/n2", node: "n2", now: issuedAt).cluster == "lab")
     }
 
-    @Test("An administrator's identity is loaded, and is no node's") func administrator() throws {
+    @Test("An administrator's certificate is not accepted as a node's") func administrator() throws {
         let folder = try TemporaryFolder()
         let authority = try CertificateAuthority.create(cluster: "lab", now: issuedAt)
         let issued = try authority.issueAdministratorCertificate(administrator: "ada", now: issuedAt)
-        try issued.writeAdministrator(to: folder.path)
-        let identity = try AdministratorIdentity.load(from: folder.path, now: issuedAt)
-        #expect(identity.administrator == "ada")
-        #expect(try mode(of: folder.path + "/admin-key.pem") == 0o600)
         // Copied under a node's name it must not make its holder a node.
         try writeNode("ada", to: folder.path)
         try replace(folder.path + "/node-cert.pem", with: issued.certificatePEM)

@@ -24,6 +24,10 @@ struct TestCertificates: Sendable {
         try ours.issueNodeCertificate(node: "n1", addresses: ["127.0.0.1"], now: now).write(to: n1)
         try ours.issueNodeCertificate(node: "n2", addresses: ["127.0.0.2"], now: now).write(to: n2)
         try theirs.issueNodeCertificate(node: "n1", addresses: ["127.0.0.1"], now: now).write(to: foreign)
-        try ours.issueAdministratorCertificate(administrator: "alice", now: now).writeAdministrator(to: administrator)
+        let alice = try ours.issueAdministratorCertificate(administrator: "alice", now: now)
+        try FileManager.default.createDirectory(atPath: administrator, withIntermediateDirectories: true)
+        for (file, text) in ["ca-cert.pem": alice.authorityPEM, "admin-cert.pem": alice.certificatePEM, "admin-key.pem": alice.keyPEM] {
+            try text.write(toFile: "\(administrator)/\(file)", atomically: false, encoding: .utf8)
+        }
     }
 }

@@ -36,8 +36,8 @@ extension CertificateAuthority {
     public func successor(now: Date) throws(IdentityError) -> CertificateAuthority {
         var next = try Self.create(cluster: cluster, now: now)
         let own = FormerAuthority(
-            clusterLink: try link(to: next.clusterRoot, from: clusterRoot, now: now),
-            streamLink: try link(to: next.streamRoot, from: streamRoot, now: now),
+            clusterLink: try link(to: next.clusterRoot, from: clusterRoot),
+            streamLink: try link(to: next.streamRoot, from: streamRoot),
             roots: .init(cluster: try clusterRoot.certificatePEM(), stream: try streamRoot.certificatePEM()))
         let others = former.filter { former in (try? Certificate(firstInPEM: former.clusterLink)).map { $0.notValidAfter > now } ?? false }
         next.former = [own] + others.prefix(Self.mostFormer - 1)
@@ -51,7 +51,7 @@ extension CertificateAuthority {
 
     /// Both roots bear the name of the cluster, so the link issues itself by name, and the path that it lengthens counts as short as before
     /// (RFC 5280 section 4.2.1.9).
-    private func link(to next: KeyPair, from old: KeyPair, now: Date) throws(IdentityError) -> String {
+    private func link(to next: KeyPair, from old: KeyPair) throws(IdentityError) -> String {
         let publicKey = Certificate.PublicKey(next.key.publicKey)
         do {
             return try pem(

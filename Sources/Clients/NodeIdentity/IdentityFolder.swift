@@ -7,13 +7,8 @@ import X509
 /// The files of an identity, by name, and how a certificate and its key are read and checked.
 enum IdentityFolder {
     static let authority = "ca-cert.pem"
-    static let authorityKey = "ca-key.pem"
-    static let streamAuthority = "stream-ca-cert.pem"
-    static let streamAuthorityKey = "stream-ca-key.pem"
     static let nodeCertificate = "node-cert.pem"
     static let nodeKey = "node-key.pem"
-    static let administratorCertificate = "admin-cert.pem"
-    static let administratorKey = "admin-key.pem"
     /// For QEMU's `tls-creds-x509`, whose file names are fixed (QEMU manual, "TLS setup for network services").
     static let qemu = "qemu"
     static let serverCertificate = "server-cert.pem"
@@ -73,19 +68,19 @@ enum IdentityFolder {
 
     /// Everything that can be wrong with a certificate that somebody copied here, most telling first.
     static func check(
-        _ certificate: Certificate, path: String, authority: Certificate, authorityPath: String, role: Role, name: String?, now: Date
+        _ certificate: Certificate, path: String, authority: Certificate, authorityPath: String, role: Role, name: String, now: Date
     ) throws(IdentityError) -> Holder {
         guard certificate.isSigned(by: authority) else {
             throw .foreignAuthority(path: path, authority: authorityPath, issuer: "\(certificate.issuer)")
         }
         try certificate.checkValidity(at: now, path: path)
-        let expected = "\(role.rawValue) \(name ?? "of this cluster")"
+        let expected = "\(role.rawValue) \(name)"
         guard let holder = Holder(certificate), !certificate.isAuthority else {
             throw .wrongHolder(path: path, expected: expected, found: "\(certificate.subject)")
         }
         // TLS peers compare the DNS name, not the subject, so a node's certificate must have both.
-        let isNamed = role == .administrator || certificate.dnsNames == [holder.name]
-        guard holder.role == role, isNamed, name == nil || name == holder.name, holder.cluster == authority.commonName else {
+        let isNamed = certificate.dnsNames == [holder.name]
+        guard holder.role == role, isNamed, name == holder.name, holder.cluster == authority.commonName else {
             throw .wrongHolder(path: path, expected: expected, found: "\(holder)")
         }
         return holder
@@ -146,42 +141,5 @@ extension CertificateAuthority {
             throw .notAnAuthority(path: "the cluster configuration")
         }
         self.init(cluster: name, clusterRoot: cluster, streamRoot: stream, former: files.former)
-    }
-}
-
-extension CertificateAuthority {
-    /// Writes the authority's certificates and keys (0600) to a folder that only root may enter.
-    public func write(to folder: String) throws(IdentityError) {
-        try SafeFile.makeFolder(folder, mode: 0o700)
-        for (pair, certificate, key) in [
-            (clusterRoot, IdentityFolder.authority, IdentityFolder.authorityKey),
-            (streamRoot, IdentityFolder.streamAuthority, IdentityFolder.streamAuthorityKey),
-        ] {
-            try SafeFile.write(pair.keyPEM, to: "\(folder)/\(key)", mode: 0o600)
-            try SafeFile.write(try pair.certificatePEM(), to: "\(folder)/\(certificate)", mode: 0o644)
-        }
-    }
-
-    /// Loads an authority that ``write(to:)`` wrote, and checks that it can still issue certificates.
-    ///
-    /// - Throws: ``IdentityError`` when a file is missing or damaged, a key is readable by others or belongs to another
-    ///   certificate, the two roots are of different clusters, or one has expired.
-    public static func load(from folder: String, now: Date) throws(IdentityError) -> CertificateAuthority {
-        func root(_ certificate: String, _ key: String) throws(IdentityError) -> KeyPair {
-            let path = "\(folder)/\(certificate)"
-            _ = try IdentityFolder.root(path, now: now)
-            return try IdentityFolder.keyPair(certificate: path, key: "\(folder)/\(key)")
-        }
-        let cluster = try root(IdentityFolder.authority, IdentityFolder.authorityKey)
-        let stream = try root(IdentityFolder.streamAuthority, IdentityFolder.streamAuthorityKey)
-        guard let name = cluster.certificate.commonName, isLabel(name) else {
-            throw .notAnAuthority(path: "\(folder)/\(IdentityFolder.authority)")
-        }
-        guard stream.certificate.commonName == name, stream.certificate.publicKey != cluster.certificate.publicKey else {
-            throw .wrongHolder(
-                path: "\(folder)/\(IdentityFolder.streamAuthority)", expected: "the stream root of cluster \(name)",
-                found: "\(stream.certificate.subject)")
-        }
-        return CertificateAuthority(cluster: name, clusterRoot: cluster, streamRoot: stream)
     }
 }

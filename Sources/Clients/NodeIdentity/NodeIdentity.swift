@@ -90,36 +90,6 @@ public struct NodeIdentity: Hashable, Sendable {
     }
 }
 
-/// An administrator's identity, for the CLI.
-public struct AdministratorIdentity: Hashable, Sendable {
-    public let administrator: String
-    public let cluster: String
-    public let authorityPEM: String
-    public let certificatePEM: String
-    public let keyPEM: String
-    public let expires: Date
-
-    /// Loads the folder that ``CertificateWithKey/writeAdministrator(to:)`` wrote, with the same checks as a node's.
-    public static func load(from folder: String, now: Date) throws(IdentityError) -> AdministratorIdentity {
-        let leaf = try Leaf(
-            folder: folder, certificate: IdentityFolder.administratorCertificate, key: IdentityFolder.administratorKey,
-            role: .administrator, name: nil, now: now)
-        return AdministratorIdentity(
-            administrator: leaf.holder.name, cluster: leaf.holder.cluster, authorityPEM: try pem(leaf.authority),
-            certificatePEM: try leaf.pair.certificatePEM(), keyPEM: leaf.pair.keyPEM, expires: leaf.expires)
-    }
-}
-
-extension CertificateWithKey {
-    /// Writes an administrator's folder: `ca-cert.pem`, `admin-cert.pem`, `admin-key.pem` (0600).
-    public func writeAdministrator(to folder: String) throws(IdentityError) {
-        try SafeFile.makeFolder(folder, mode: 0o700)
-        try SafeFile.write(keyPEM, to: "\(folder)/\(IdentityFolder.administratorKey)", mode: 0o600)
-        try SafeFile.write(certificatePEM, to: "\(folder)/\(IdentityFolder.administratorCertificate)", mode: 0o644)
-        try SafeFile.write(authorityPEM, to: "\(folder)/\(IdentityFolder.authority)", mode: 0o644)
-    }
-}
-
 /// A certificate, its key and its authority from one folder, all checks passed.
 private struct Leaf {
     let authority: Certificate
@@ -128,7 +98,7 @@ private struct Leaf {
     var expires: Date { min(pair.certificate.notValidAfter, authority.notValidAfter) }
 
     init(
-        folder: String, certificate: String, key: String, role: Role, name: String?, groupMayRead: Bool = false, now: Date
+        folder: String, certificate: String, key: String, role: Role, name: String, groupMayRead: Bool = false, now: Date
     ) throws(IdentityError) {
         let authorityPath = "\(folder)/\(IdentityFolder.authority)"
         let certificatePath = "\(folder)/\(certificate)"
