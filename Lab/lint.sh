@@ -6,7 +6,7 @@ cd "$(dirname "$(realpath "$0")")/.." || exit 1
 # These scripts predate ShellCheck in this project. Remove a script from the list when it passes. Do not add any.
 exempt=(
   Bench/libvirt-node.sh
-  Lab/{build-times,check-tuples,cloud-image,demo,downtime,fuzz,setup,slowest,upgrade}.sh
+  Lab/{build-times,check-tuples,cloud-image,demo,fuzz,setup,slowest,upgrade}.sh
   Lab/guest/{build.sh,image.sh,init}
   Lab/hosts/{archive,check,common,hosts,image,networks,nvme,packages,release,test}.sh
   Lab/hosts/guest/{image,journal}.sh

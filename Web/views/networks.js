@@ -8,7 +8,7 @@ import { ConditionText } from '../parts/sign.js'
 import { route, useAnswer } from '../state/calls.js'
 import { useCluster, useStore } from '../state/store.js'
 import { bad, good, unknown, warning } from '../words/conditions.js'
-import { bandwidth, byName, counted, listed, some } from '../words/numbers.js'
+import { bandwidth, byName, counted, some } from '../words/numbers.js'
 
 export function Networks() {
   const cluster = useCluster()
