@@ -164,7 +164,7 @@ let package = Package(
             ]),
 
         // How a node is spoken to, and what an administrator reads.
-        library("API/ClusterAPI", ["ClusterModel", "Validation"]),
+        library("API/ClusterAPI", ["ClusterModel", "Executors", "Validation"]),
         library("API/VMDefinitions", ["ClusterModel", yams]),
         // The files of `apus apply` and `apus export`.
         library("API/Manifests", ["ApplyRules", "ClusterAPI", "ClusterModel", "VMDefinitions", yams]),

@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 public import Foundation
 import Synchronization
 
@@ -178,16 +179,9 @@ public final class Job: Sendable {
 
     /// Waits until the job has finished, the timeout has passed or the caller is canceled.
     public func wait(timeout: Duration? = nil) async {
-        let (events, continuation) = AsyncStream.makeStream(of: Void.self)
-        let observer = onFinish { continuation.finish() }
-        defer { state.withLock { $0.observers[observer] = nil } }
-        await withTaskGroup(of: Void.self) { group in
-            group.addTask { for await _ in events {} }
-            // The sleep throws only when it is canceled, which also ends the wait.
-            if let timeout { group.addTask { try? await Task.sleep(for: timeout) } }
-            await group.next()
-            group.cancelAll()
-        }
+        var observer: UUID?
+        _ = await firstResult(within: timeout) { finish in observer = onFinish { finish(()) } }
+        if let observer { state.withLock { $0.observers[observer] = nil } }
     }
 
     /// Waits until the job has finished, even if the caller is canceled.
