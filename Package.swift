@@ -111,7 +111,7 @@ let package = Package(
         library("Clients/SCSI"),
         library("Clients/ISCSI", ["CISCSI", "SCSI"]),
         library("Clients/Ceph", ["CCeph", "ClusterModel", "EmulatedDisks", "Executors", "ReservationRules", "SCSI"]),
-        library("Clients/KernelDisks", ["CBlockDevice", "Executors", "Processes", "SCSI"]),
+        library("Clients/KernelDisks", ["CBlockDevice", "ClusterModel", "Executors", "Processes", "SCSI"]),
         library("Clients/EmulatedDisks", ["CLocalDisk", "ClusterModel", "DurableFiles", "Executors", "SCSI"]),
         library("Clients/FenceAgents", ["ClusterModel", "Processes"]),
         // What is told outside of the cluster: webhooks and mail.
@@ -154,7 +154,7 @@ let package = Package(
         library("Clients/DataPath", ["ClusterModel", "DurableFiles", "Executors", "SCSI", "UnixSockets"]),
         library("Clients/SharedDisks", ["ClusterModel", "CZlib", "DurableFiles", "Executors", "SCSI", crypto]),
         library("Clients/ClusterStore", ["ClusterModel", "DurableFiles", "Executors", grdb]),
-        library("Clients/SwitchoverFrames", ["CPacketSocket", "Executors"]),
+        library("Clients/SwitchoverFrames", ["CPacketSocket", "ClusterModel", "Executors"]),
         library(
             "Clients/NodeIdentity",
             [

@@ -1,3 +1,4 @@
+import ClusterModel
 import Foundation
 
 /// A device of device-mapper as it is now, whoever made it, and whether or not somebody is to use it any more.
@@ -16,7 +17,7 @@ public struct MappedDeviceState: Hashable, Sendable, CustomStringConvertible {
     public var isSuspended = false
 
     public var description: String {
-        requestCount > 0 ? "\(name) has \(requestCount) pending request\(requestCount == 1 ? "" : "s")" : "\(name) is still open"
+        requestCount > 0 ? "\(name) has \(counted(requestCount, "pending request"))" : "\(name) is still open"
     }
 
     /// - Parameter system: As of ``KernelDisk/all(in:)``.

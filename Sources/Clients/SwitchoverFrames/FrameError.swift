@@ -1,3 +1,4 @@
+import ClusterModel
 import Glibc
 
 /// Why frames cannot be recorded or handed to a guest. Nothing of it stops the machine: at worst frames of the switchover are lost.
@@ -20,7 +21,7 @@ public enum FrameError: Error, Hashable, CustomStringConvertible {
         case .cannotPrepare(let interface, let step, let reason):
             "Cannot \(step) interface \(interface): \(reason). Check that the node service runs as root."
         case .cannotWrite(let interface, let written, let reason):
-            "Sending on interface \(interface) failed after \(written) frame\(written == 1 ? "" : "s"): \(reason). The remaining frames "
+            "Sending on interface \(interface) failed after \(counted(written, "frame")): \(reason). The remaining frames "
                 + "are lost. Protocols that retransmit will send them again."
         case .stopped(let interface):
             "The frame recorder or injector on interface \(interface) was stopped."

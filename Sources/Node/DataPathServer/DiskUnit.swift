@@ -372,7 +372,7 @@ final class DiskUnit {
         let limit = patience.limit
         let late = underWay.values.count { !$0.isEnding && now - $0.sentAt >= limit }
         guard late > 0 else { return }
-        log("disk \(disk): \(late) command\(late == 1 ? "" : "s") timed out after \(limit), aborting and retrying")
+        log("disk \(disk): \(counted(late, "command")) timed out after \(limit), aborting and retrying")
         patience.ranOut()
         endCommands { attempt in
             guard now - attempt.sentAt >= limit else { return false }

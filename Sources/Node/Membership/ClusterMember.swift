@@ -339,7 +339,7 @@ public actor ClusterMember {
         case .persist(let changes, let token): persist(changes, token)
         case .readWitness(let token): witnessWork.put(.read(token: token))
         case .writeWitness(let image, let token): witnessWork.put(.write(image, token: token))
-        case .restore(let bytes, let index): restore(bytes, index)
+        case .restore(let bytes, _): restore(bytes)
         case .committed(let entries): apply(entries)
         case .answer(let request, let result): answered(request, result)
         case .takeSnapshot: takeSnapshot()
@@ -356,7 +356,7 @@ public actor ClusterMember {
         }
     }
 
-    private func restore(_ bytes: [UInt8], _ index: UInt64) {
+    private func restore(_ bytes: [UInt8]) {
         proposals = [:]
         do throws(ClusterCodingError) {
             let state = try ClusterCoding.state(from: bytes)

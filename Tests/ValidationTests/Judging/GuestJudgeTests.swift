@@ -104,6 +104,6 @@ import Validation
         #expect(GuestTests.commonMachine(one, other) == .init(machineType: "pc-q35-7.1", cpuModel: "Nehalem"))
         other.hypervisor.machineTypes = []
         #expect(GuestTests.commonMachine(one, other) == nil)
-        #expect(GuestTests.nothingInCommon(n1, n2, .live).findings.map(\.verdict) == [.failure])
+        #expect(GuestTests.nothingInCommon(n1, n2).findings.map(\.verdict) == [.failure])
     }
 }

@@ -1,3 +1,4 @@
+import ClusterModel
 import SCSI
 
 /// Recognises what somebody else put on a disk, so that it is not destroyed unasked.
@@ -91,6 +92,6 @@ enum ForeignContent {
         let types = entries.map { $0[$0.startIndex + 4] }
         guard entries.allSatisfy({ $0.first == 0 || $0.first == 0x80 }), !types.contains(0), !types.isEmpty else { return "boot sector" }
         if types == [0xee] { return "protective MBR of a lost GPT partition table" }
-        return "MBR partition table with \(types.count) partition\(types.count == 1 ? "" : "s")"
+        return "MBR partition table with \(counted(types.count, "partition"))"
     }
 }

@@ -1,4 +1,5 @@
 import DiskImages
+import DurableFiles
 import Foundation
 
 /// An unlinked sparse file on the system disk. Writes fail before the file system is full.
@@ -27,9 +28,7 @@ package struct SpoolFile: ImageBytes {
 
     /// The reserve is 5%, or 5 GiB if that is less.
     private var hasFreeSpace: Bool {
-        var usage = statvfs()
-        guard statvfs(directory, &usage) == 0 else { return false }
-        let unit = UInt64(usage.f_frsize)
-        return UInt64(usage.f_bavail) * unit > min(UInt64(usage.f_blocks) * unit / 20, 5 << 30)
+        guard let space = try? FileSystemSpace(at: directory) else { return false }
+        return space.availableBytes > min(space.totalBytes / 20, 5 << 30)
     }
 }

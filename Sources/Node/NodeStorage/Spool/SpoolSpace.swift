@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import DiskImages
+import DurableFiles
 import Foundation
 import NodeContext
 import Synchronization
@@ -74,10 +75,7 @@ package struct SpoolSpace: NodeComponent {
     private static func release(_ byteCount: UInt64) { reservedBytes.withLock { $0 -= byteCount } }
 
     private func budget(besides reserved: UInt64) -> UInt64 {
-        var facts = statvfs()
-        guard statvfs(directory, &facts) == 0 else { return 0 }
-        let unit = UInt64(facts.f_frsize)
-        return SpoolBudget.localBytes(
-            freeBytes: UInt64(facts.f_bavail) * unit, totalBytes: UInt64(facts.f_blocks) * unit, reservedBytes: reserved)
+        guard let space = try? FileSystemSpace(at: directory) else { return 0 }
+        return SpoolBudget.localBytes(freeBytes: space.availableBytes, totalBytes: space.totalBytes, reservedBytes: reserved)
     }
 }

@@ -167,8 +167,8 @@ enum MachineTests: TestFamily {
                     ValidationFinding.pass(
                         subject,
                         """
-                        \(volume.label): \(volume.extents.count) \(volume.extents.count == 1 ? "extent" : "extents") and \
-                        \(volume.records.count) ownership \(volume.records.count == 1 ? "record" : "records"), consistent with the \
+                        \(volume.label): \(counted(volume.extents.count, "extent")) and \
+                        \(counted(volume.records.count, "ownership record")), consistent with the \
                         cluster configuration.
                         """
                     ))

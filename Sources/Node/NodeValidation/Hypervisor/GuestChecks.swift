@@ -57,7 +57,7 @@ enum GuestTests: TestFamily {
     }
 
     /// Both nodes have nothing in common that a guest could move as.
-    static func nothingInCommon(_ one: NodeName, _ other: NodeName, _ kind: MigrationKind) -> TestOutcome {
+    static func nothingInCommon(_ one: NodeName, _ other: NodeName) -> TestOutcome {
         TestOutcome(
             ValidationFinding.failure(
                 .pair(one, other),

@@ -24,7 +24,7 @@ struct GuestJourney {
             return .notApplicable(
                 "\(free) has no cluster certificates yet, so VMs cannot migrate to it. Validate again after it has joined the cluster.")
         }
-        guard let machine = GuestTests.commonMachine(first, second) else { return GuestTests.nothingInCommon(one, other, kind) }
+        guard let machine = GuestTests.commonMachine(first, second) else { return GuestTests.nothingInCommon(one, other) }
         let reasons = preflight(first, second, machine)
         guard reasons.isEmpty else { return GuestTests.refused(one, other, reasons: reasons) }
         async let firstDoor = door(of: first)

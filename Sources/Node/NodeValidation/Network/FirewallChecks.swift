@@ -126,7 +126,7 @@ enum PortText {
         let parts = [EchoTransport.udp, .tcp].compactMap { transport -> String? in
             let numbers = Set(ports.filter { $0.transport == transport }.map(\.port)).sorted().map(String.init)
             guard !numbers.isEmpty else { return nil }
-            return "\(transport.rawValue.uppercased()) port\(numbers.count == 1 ? "" : "s") \(NodeList.text(numbers))"
+            return "\(transport.rawValue.uppercased()) \(numbers.count == 1 ? "port" : "ports") \(NodeList.text(numbers))"
         }
         return NodeList.text(parts)
     }

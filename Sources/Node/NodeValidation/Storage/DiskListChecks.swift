@@ -91,7 +91,7 @@ enum DiskListTests: TestFamily {
                     )
                 }
                 let paths = disk.views.filter { $0.node == node }.map { $0.facts.pathCount ?? 1 }.reduce(0, +)
-                return .pass(.disk(disk.disk.id, node: node), "\(node) sees \(text), \(paths) \(paths == 1 ? "path" : "paths").")
+                return .pass(.disk(disk.disk.id, node: node), "\(node) sees \(text), \(counted(paths, "path")).")
             }
         }
         return TestOutcome(findings, headline: clauses.isEmpty ? nil : clauses.joined(separator: ", "))

@@ -242,7 +242,7 @@ enum ClusterText {
             pairs.append(
                 (
                     "Witness",
-                    "\(witness.description), \(witness.condition.rawValue), \(witness.votes == 1 ? "1 vote" : "\(witness.votes) votes"), \(holder)"
+                    "\(witness.description), \(witness.condition.rawValue), \(counted(witness.votes, "vote")), \(holder)"
                 ))
             pairs.append(("", witness.problem))
         }

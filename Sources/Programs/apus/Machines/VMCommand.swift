@@ -187,7 +187,7 @@ struct VMCommand: AsyncParsableCommand {
         private static func firstStart(_ seed: CloudInit) -> String {
             let parts = [
                 seed.user.map { "user \($0)" }, seed.passwordHash.map { _ in "a password" },
-                seed.sshKeys.isEmpty ? nil : seed.sshKeys.count == 1 ? "1 SSH key" : "\(seed.sshKeys.count) SSH keys",
+                seed.sshKeys.isEmpty ? nil : counted(seed.sshKeys.count, "SSH key"),
                 seed.userData.map { _ in "userData" }, seed.network.map { _ in "the network configuration" },
             ].compactMap(\.self)
             return "sets " + (parts.isEmpty ? "the host name" : parts.joined(separator: ", "))

@@ -96,7 +96,7 @@ public struct UnusedResources: Hashable, Sendable, Codable, CustomStringConverti
     /// For example "2 vCPUs and 1 GiB of memory".
     public var description: String {
         var parts: [String] = []
-        if vcpus > 0 { parts.append(vcpus == 1 ? "1 vCPU" : "\(vcpus) vCPUs") }
+        if vcpus > 0 { parts.append(counted(vcpus, "vCPU")) }
         if memoryMiB > 0 { parts.append("\(Quantity.text(mebibytes: UInt64(memoryMiB))) of memory") }
         return parts.joined(separator: " and ")
     }

@@ -27,7 +27,7 @@ public struct ProtectionReport: Hashable, Sendable, Codable {
         verdict = self.problems.first?.severity ?? .ok
         func vms(_ state: ProtectionStatus.State) -> String? {
             let count = machines.count { $0.failover.state == state }
-            return count == 0 ? nil : count == 1 ? "1 VM" : "\(count) VMs"
+            return count == 0 ? nil : counted(count, "VM")
         }
         let sentences: [String?] = [
             problems.first { $0.kind == .quorum && $0.severity == .critical }?.message,

@@ -69,6 +69,6 @@ extension ClusterMachine {
         let until = now.rawValue + 3_600_000
         let count = (failovers ?? []).count { $0.rawValue >= since && $0.rawValue <= until }
         return count >= limit.count
-            ? "The VM reached its failure limit: \(count) \(count == 1 ? "failover" : "failovers") within \(limit.hours) h." : nil
+            ? "The VM reached its failure limit: \(counted(count, "failover")) within \(limit.hours) h." : nil
     }
 }

@@ -14,7 +14,7 @@ public enum CodingError: Error, Hashable, Sendable, CustomStringConvertible {
         case .version(let version): "Format version \(version) is not supported. Update all nodes to the same version of Apus."
         case .unknownKind(let kind): "Message type \(kind) is not supported. Update all nodes to the same version of Apus."
         case .outOfRange(let what): "The data contains an invalid value: \(what)."
-        case .trailingBytes(let count): "The data has \(count) unexpected trailing \(count == 1 ? "byte" : "bytes")."
+        case .trailingBytes(let count): "The data has \(counted(count, "unexpected trailing byte"))."
         }
     }
 }

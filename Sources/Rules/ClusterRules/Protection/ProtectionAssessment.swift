@@ -76,7 +76,7 @@ extension ClusterState {
         ]
         let parts = phrases.compactMap { state, phrase -> String? in
             let count = states.count { $0 == state }
-            return count == 0 ? nil : "\(count) \(count == 1 ? "VM" : "VMs") \(phrase)"
+            return count == 0 ? nil : "\(counted(count, "VM")) \(phrase)"
         }
         return result(
             states.contains(.unprotected) ? .critical : states.contains(.unknown) ? .unknown : .ok,
