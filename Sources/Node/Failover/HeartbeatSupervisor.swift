@@ -49,8 +49,8 @@ package actor HeartbeatSupervisor: NodeComponent {
     /// Runs until it is cancelled.
     package func run() async {
         await withTaskGroup(of: Void.self) { group in
-            group.addTask { repeat { await self.supervise() } while await pause(about: .milliseconds(250)) }
-            group.addTask { repeat { await self.assessVMs() } while await pause(about: .seconds(1)) }
+            group.addTask { for await _ in ticks(every: .milliseconds(250), startsNow: true) { await self.supervise() } }
+            group.addTask { for await _ in ticks(every: .seconds(1), startsNow: true) { await self.assessVMs() } }
         }
     }
 

@@ -28,7 +28,7 @@ actor BackupCoordinator {
     /// Runs until it is canceled.
     func run() async {
         await withDiscardingTaskGroup { group in
-            repeat { await startDueJobs(in: &group) } while await clock.sleep(about: .seconds(1))
+            for await _ in ticks(every: .seconds(1), startsNow: true, clock: clock) { await startDueJobs(in: &group) }
         }
     }
 

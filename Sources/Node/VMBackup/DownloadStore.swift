@@ -58,7 +58,7 @@ actor DownloadStore {
 
     /// Runs until it is canceled.
     func run() async {
-        repeat { await removeExpired() } while await pause(for: .seconds(60))
+        for await _ in ticks(every: .seconds(60), startsNow: true, isExact: true) { await removeExpired() }
     }
 
     /// Also removes the files of failed restores and of an earlier node service.
@@ -76,18 +76,12 @@ actor DownloadStore {
     /// Cancels the work before it fills the disk, which also stores the cluster configuration. Its size is not known in advance.
     private nonisolated func limitingSpace(_ work: @escaping @Sendable () async throws -> String) async throws -> String {
         let reserve = max(try freeBytes() / 2, minimumFreeBytes)
-        return try await withThrowingTaskGroup(of: String.self) { group in
-            group.addTask { try await work() }
-            group.addTask {
-                while try self.freeBytes() >= reserve { try await Task.sleep(for: .milliseconds(100)) }
-                throw APIError(
-                    .failed,
-                    "The files are too large for the free space in \(self.directory). Select fewer files, or restore them to a directory "
-                        + "on another file system.")
-            }
-            defer { group.cancelAll() }
-            guard let path = try await group.next() else { throw CancellationError() }
-            return path
+        return try await race(work) {
+            guard try await poll(within: nil, every: .milliseconds(100), until: { try self.freeBytes() < reserve }) else { return nil }
+            throw APIError(
+                .failed,
+                "The files are too large for the free space in \(self.directory). Select fewer files, or restore them to a directory "
+                    + "on another file system.")
         }
     }
 

@@ -88,7 +88,7 @@ package final class Departures: Sendable {
     /// Reports the progress of a migration to the queue until the switchover.
     private func observe(_ runner: SourceRunner) async {
         let usedBytes = runner.local.touchedBytes
-        while await pause(for: .milliseconds(100)) {
+        for await _ in ticks(every: .milliseconds(100)) {
             let progress = await runner.status.progress
             guard [.queued, .preparing, .transferring].contains(progress.phase) else { return }
             // A long drain must not time out the migrations at the end of its queue.

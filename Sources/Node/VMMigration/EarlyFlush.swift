@@ -10,16 +10,17 @@ final class EarlyFlush: Sendable {
     init(logger: Logger, flush: @escaping @Sendable () async throws -> Void) {
         task = Task {
             let start = ContinuousClock.now
-            while true {
-                let began = ContinuousClock.now
-                do { try await flush() } catch {
-                    if !Task.isCancelled {
-                        logger.info("failed to flush the volumes before a switchover", metadata: ["reason": "\(error)"])
-                    }
-                    return
+            var delay = Duration.zero
+            do {
+                try await poll(within: nil, every: delay) {
+                    let began = ContinuousClock.now
+                    try await flush()
+                    // Slow storage spends at most a third of its time on these flushes, and they become rare in a slow migration.
+                    delay = max(.milliseconds(25), (.now - began) * 2, (.now - start) / 10)
+                    return false
                 }
-                // Slow storage spends at most a third of its time on these flushes, and they become rare in a slow migration.
-                guard await pause(for: max(.milliseconds(25), (.now - began) * 2, (.now - start) / 10)) else { return }
+            } catch {
+                if !Task.isCancelled { logger.info("failed to flush the volumes before a switchover", metadata: ["reason": "\(error)"]) }
             }
         }
     }

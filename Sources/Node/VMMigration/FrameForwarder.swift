@@ -48,7 +48,9 @@ actor FrameForwarder {
     private var lastUnicast = ContinuousClock.now
     private var lastRequest = ContinuousClock.now
     private var pump: Task<Void, Never>?
-    private var isForwarding = false
+    private var isForwarding = false { didSet { progress.signal() } }
+    /// Signaled after each reply of the destination, and when forwarding ends.
+    private let progress = Broadcast()
 
     init(local: LocalMachine, migration: UUID, peer: any PeerOperations, logger: Logger) {
         self.local = local
@@ -124,7 +126,8 @@ actor FrameForwarder {
         let began = ContinuousClock.now
         var announcedAt: ContinuousClock.Instant?
         var isQuiet = false
-        while ContinuousClock.now - began < Self.timeLimit {
+        var interval = Self.pace
+        let hasEnded = await poll(within: Self.timeLimit, every: interval) {
             // The time is read first, so that a thread that was not scheduled does not mistake its own delay for silence.
             let now = ContinuousClock.now
             if !isQuiet {
@@ -135,17 +138,18 @@ actor FrameForwarder {
             }
             let isLast = isQuiet && outbox.count == 0 && queued == 0
             let isPolling = queued > 0 || firstFrame == nil && now - began < Self.firstFramePatience
-            var interval = Self.pace
+            interval = Self.pace
             if isLast || outbox.count > 0 || isPolling && now - lastRequest >= Self.pollInterval {
-                do { try await sendBatch(isLast: isLast) } catch {
+                do throws(APIError) { try await sendBatch(isLast: isLast) } catch {
                     failure = error.message
-                    if error.code == .notFound { return }
+                    if error.code == .notFound { return true }
                     interval = Self.paceAfterFailure
                 }
             }
             // The last request has no frames and is not repeated. It only lets the destination clean up sooner.
-            guard !isLast, await pause(for: interval) else { return }
+            return isLast
         }
+        guard !hasEnded, !Task.isCancelled else { return }
         let reason = failure ?? "frames still arrive at the source, or the guest does not read them"
         logger.warning("frame forwarding timed out", metadata: ["migration": "\(migration)", "reason": "\(reason)"])
     }
@@ -163,6 +167,7 @@ actor FrameForwarder {
             FrameDelivery(migration: migration, frames: frames, offset: outbox.offset, isLast: isLast ? true : nil))
         acknowledge(frames.count, delivered: reply.deliveredFrames, queued: reply.queuedFrames)
         firstFrame = firstFrame ?? reply.firstFrameMilliseconds
+        progress.signal()
     }
 
     /// Waits until the destination has written the frames recorded so far, or has written none for a second.
@@ -170,10 +175,8 @@ actor FrameForwarder {
         guard isForwarding else { return }
         collect(from: cut)
         let target = outbox.offset + outbox.count
-        var (done, changedAt) = (-1, ContinuousClock.now)
-        while isForwarding, outbox.offset - queued < target, ContinuousClock.now - changedAt < .seconds(1) {
-            if outbox.offset - queued != done { (done, changedAt) = (outbox.offset - queued, .now) }
-            guard await pause(for: .milliseconds(2)) else { return }
+        while isForwarding, case let done = outbox.offset - queued, done < target {
+            guard await progress.wait(within: .seconds(1), until: { !isForwarding || outbox.offset - queued != done }) else { return }
         }
     }
 
@@ -181,8 +184,7 @@ actor FrameForwarder {
     func visibleGap(cut: Int64?, blackout: Duration?) async -> Duration? {
         guard let cut, let blackout else { return nil }
         guard let last = recorders.compactMap(\.recorder.lastFrameFromGuest).max(), cut - last < Self.measurableSilence else { return nil }
-        let end = ContinuousClock.now + Self.firstFrameWait
-        while firstFrame == nil, ContinuousClock.now < end, !Task.isCancelled { await pause(for: .milliseconds(2)) }
+        await progress.wait(within: Self.firstFrameWait) { firstFrame != nil }
         return firstFrame.map { .microseconds(max(cut - last, 0)) + blackout + .milliseconds(Int64($0)) }
     }
 

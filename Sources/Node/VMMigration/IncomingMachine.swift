@@ -104,12 +104,9 @@ package actor IncomingMachine {
 
     /// Port 0 lets the kernel choose; QEMU tells which (migration.json, `socket-address`).
     private func port() async throws -> Int {
-        let end = ContinuousClock.now + .seconds(30)
-        while ContinuousClock.now < end {
-            if let port = try await local.monitor.execute(.queryMigrate).socketAddresses?.last?.port.flatMap({ Int($0) }) { return port }
-            try await Task.sleep(for: .milliseconds(2))
+        try await poll(within: .seconds(30), every: .milliseconds(2), else: APIError(.failed, "QEMU did not report its listening port.")) {
+            try await local.monitor.execute(.queryMigrate).socketAddresses?.last?.port.flatMap { Int($0) }
         }
-        throw APIError(.failed, "QEMU did not report its listening port.")
     }
 
     /// Shows the source's QEMU what thin disks lie in, until ``endLoan()``. They go the way that the memory goes. Safe to repeat.
@@ -298,7 +295,7 @@ package actor IncomingMachine {
     private func startDraining() {
         guard !backlog.isEmpty, resumedAt != nil, drain == nil, !isClosed else { return }
         drain = Task { [weak self] in
-            while await pause(for: .milliseconds(4)), await self?.injectBurst() == true {}
+            for await _ in ticks(every: .milliseconds(4)) where await self?.injectBurst() != true { return }
         }
     }
 
@@ -346,19 +343,9 @@ package actor IncomingMachine {
     private static let burst = 16
 
     private func resumeTime(in events: AsyncStream<QMPEvent>) async throws -> Int64 {
-        try await withThrowingTaskGroup(of: Int64?.self) { group in
-            group.addTask {
-                for await event in events where event.kind == .resume { return event.microsecondsSince1970 }
-                return nil
-            }
-            group.addTask {
-                try await Task.sleep(for: .seconds(5))
-                return nil
-            }
-            defer { group.cancelAll() }
-            guard let first = try await group.next(), let time = first else {
-                throw APIError(.timeout, "QEMU did not resume the VM within 5 s.")
-            }
+        let timeout = APIError(.timeout, "QEMU did not resume the VM within 5 s.")
+        return try await withTimeout(.seconds(5), else: timeout) {
+            guard let time = await events.first(where: { $0.kind == .resume })?.microsecondsSince1970 else { throw timeout }
             return time
         }
     }

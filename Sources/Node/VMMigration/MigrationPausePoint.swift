@@ -20,9 +20,6 @@ package struct MigrationPausePoint: Sendable {
             _ = write(descriptor, "reached", 7)
             close(descriptor)
         }
-        let end = ContinuousClock.now + Self.limit
-        while access(file, F_OK) == 0, ContinuousClock.now < end, !Task.isCancelled {
-            await pause(for: .milliseconds(10))
-        }
+        await poll(within: Self.limit, every: .milliseconds(10)) { access(file, F_OK) != 0 }
     }
 }

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import MigrationRules
 import NodeIdentity
@@ -153,11 +154,11 @@ package struct QEMUTransfer: Sendable {
     /// waits to be told is cancelled.
     package func breakOffSwitchover() async throws {
         try await monitor.breakMigrationConnections()
-        let end = ContinuousClock.now + .seconds(1)
-        while ContinuousClock.now < end {
-            guard try await monitor.execute(.queryMigrate).status == .preSwitchover else { return }
-            try await Task.sleep(for: .milliseconds(10))
+        let hasLeft = try await poll(within: .seconds(1), every: .milliseconds(10)) {
+            try await monitor.execute(.queryMigrate).status != .preSwitchover
         }
+        guard !hasLeft else { return }
+        try Task.checkCancellation()
         try await monitor.execute(.migrateCancel)
     }
 
@@ -168,15 +169,12 @@ package struct QEMUTransfer: Sendable {
 
     /// Waits until memory flows again. A connection that cannot be made leaves QEMU paused, and no event tells (migration.c, `migrate_fd_connect`).
     package func hasRecovered(within deadline: Duration) async throws -> Bool {
-        let end = ContinuousClock.now + deadline
-        while ContinuousClock.now < end {
-            switch try await monitor.execute(.queryMigrate).status {
-            case .postcopyPaused, .postcopyRecoverSetup, .postcopyRecover: break
-            default: return true
-            }
-            try await Task.sleep(for: .milliseconds(20))
+        let waiting: [QMPMigrationStatus] = [.postcopyPaused, .postcopyRecoverSetup, .postcopyRecover]
+        let isFlowing = try await poll(within: deadline, every: .milliseconds(20)) {
+            try await !waiting.contains(monitor.execute(.queryMigrate).status)
         }
-        return false
+        if !isFlowing { try Task.checkCancellation() }
+        return isFlowing
     }
 
     /// nil when QEMU does not answer; its death is reported elsewhere.
@@ -207,18 +205,16 @@ package struct QEMUTransfer: Sendable {
     /// - Throws: ``GoesOn`` after that time, or what the monitor says.
     @discardableResult
     package func settle(within limit: Duration? = nil) async throws -> QMPMigrationStatus {
-        let end = ContinuousClock.now + (limit ?? timeouts.command)
-        var nextWake = ContinuousClock.now + .milliseconds(200)
-        while true {
-            let status = try await monitor.execute(.queryMigrate, within: timeouts.command).status
-            if status.isFinal || status == .notStarted { return status }
+        var (status, nextWake) = (QMPMigrationStatus.notStarted, ContinuousClock.now + .milliseconds(200))
+        try await poll(within: limit ?? timeouts.command, every: .milliseconds(5), else: GoesOn(status: status)) {
+            status = try await monitor.execute(.queryMigrate, within: timeouts.command).status
             if status == .cancelling, ContinuousClock.now >= nextWake {
                 nextWake = .now + .seconds(1)
                 try await wakeCancelledTransfer()
             }
-            guard ContinuousClock.now < end else { throw GoesOn(status: status) }
-            try await Task.sleep(for: .milliseconds(5))
+            return status.isFinal || status == .notStarted
         }
+        return status
     }
 
     /// If a cancellation arrives just as QEMU pauses for the switchover, its migration thread waits forever with the guest stopped

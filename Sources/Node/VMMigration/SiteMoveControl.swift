@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import MigrationRules
 import Synchronization
@@ -26,6 +27,8 @@ package final class SiteMoveControl: Sendable {
     private let began = ContinuousClock.now
     private let feed: StatusFeed<MigrationStatus>
     private let current = Mutex(State())
+    /// Signaled after each change of ``state``.
+    package let changes = Broadcast()
 
     package init(order: MigrationOrder, source: NodeName) {
         (self.order, self.source) = (order, source)
@@ -41,6 +44,7 @@ package final class SiteMoveControl: Sendable {
 
     package func update(_ change: (inout State) -> Void) {
         current.withLock { change(&$0) }
+        changes.signal()
         feed.update { $0 = status }
     }
 

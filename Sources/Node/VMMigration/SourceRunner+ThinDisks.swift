@@ -45,18 +45,16 @@ extension SourceRunner {
 
     /// - Returns: nil when the destination has no answer; then that is told.
     private func ask(_ loan: ResumeRequest.Loan, _ epoch: UInt64) async -> ResumeReply? {
-        let end = ContinuousClock.now + timeouts.resuming
-        var reason = "The node does not respond."
-        while !Task.isCancelled, ContinuousClock.now < end {
-            do {
-                return try await tools.peer.resumeIncoming(ResumeRequest(migration: id, epoch: epoch, frames: [], loan: loan))
-            } catch {
-                reason = error.message
-                if error.code == .refused { break }
+        guard !Task.isCancelled else { return nil }
+        do throws(APIError) {
+            return try await retry(within: timeouts.resuming, every: .milliseconds(200)) { () async throws(APIError) in
+                try await tools.peer.resumeIncoming(ResumeRequest(migration: id, epoch: epoch, frames: [], loan: loan))
+            } if: {
+                $0.code != .refused
             }
-            await pause(for: .milliseconds(200))
+        } catch {
+            if !Task.isCancelled { tell(.destinationGone(returnedEpoch: nil, error.message)) }
+            return nil
         }
-        if !Task.isCancelled { tell(.destinationGone(returnedEpoch: nil, reason)) }
-        return nil
     }
 }

@@ -18,12 +18,14 @@ package actor SourceRunner {
     package nonisolated let order: MigrationOrder
     package nonisolated let local: LocalMachine
     package let tools: SourceTools
-    private var rules: SourceMigration
+    private(set) var rules: SourceMigration
     private nonisolated let facts = Inbox<SourceFact>()
     /// Atomic, because pausing the guest must not wait for this actor.
     private nonisolated let hasLostQuorum = Atomic(false)
-    private(set) var transfer: QEMUTransfer
-    private var switchover: Switchover
+    var transfer: QEMUTransfer
+    /// Signaled when QEMU has replied to the command to send.
+    private let transferStarts = Broadcast()
+    var switchover: Switchover
     private var machine = StayingMachine()
     private var account = MigrationAccount()
     /// The relay that waits for the destination. It is kept while the destination is busy, and exits when it is released.
@@ -64,7 +66,7 @@ package actor SourceRunner {
 
     package var status: MigrationStatus { account.status(id, rules) }
     package func follow() -> AsyncThrowingStream<MigrationStatus, any Error> { account.follow(from: status) }
-    private func publish(_ note: String? = nil) {
+    func publish(_ note: String? = nil) {
         if let note { account.note = note }
         account.tell(status)
     }
@@ -78,23 +80,11 @@ package actor SourceRunner {
     package func run() async -> SourceEnding? {
         (machine.before, machine.note) = await (local.state, local.note)
         let events = await local.monitor.events()
-        let ending = await withTaskGroup(of: SourceEnding?.self, returning: SourceEnding?.self) { group in
-            group.addTask {
-                await self.pump(events)
-                return nil
-            }
-            group.addTask {
-                await self.watchProcess()
-                return nil
-            }
-            group.addTask {
-                await self.look()
-                return nil
-            }
-            group.addTask {
-                await self.watchProgress()
-                return nil
-            }
+        let ending = await withTaskGroup(of: Void.self, returning: SourceEnding?.self) { group in
+            group.addTask { await self.pump(events) }
+            group.addTask { await self.watchProcess() }
+            group.addTask { await self.look() }
+            group.addTask { await self.watchProgress() }
             for await fact in facts {
                 let effects = rules.handle(fact, at: account.elapsed)
                 transfer.timeouts = rules.timeouts
@@ -107,14 +97,12 @@ package actor SourceRunner {
                 if effects.isEmpty { continue }
                 tools.logger.debug("migration", metadata: ["id": "\(id)", "fact": "\(fact)", "effects": "\(effects)"])
                 if case .finish(let ending)? = effects.last {
-                    await perform(effects.dropLast(), after: &group)
+                    // The last effects run before the group ends, so that they are not canceled halfway.
+                    await perform(Array(effects.dropLast()))
                     group.cancelAll()
                     return Task.isCancelled && !ending.isKnownAnyway ? nil : ending
                 }
-                group.addTask {
-                    await self.perform(effects)
-                    return nil
-                }
+                group.addTask { await self.perform(effects) }
             }
             return nil
         }
@@ -127,11 +115,6 @@ package actor SourceRunner {
         }
         await conclude(ending)
         return ending
-    }
-
-    /// The last effects are carried out before the group is left, so that they are not cancelled half-way.
-    private func perform(_ effects: ArraySlice<SourceEffect>, after group: inout TaskGroup<SourceEnding?>) async {
-        await perform(Array(effects))
     }
 
     /// Records frames only while the switchover is near, and from the guest's stop on.
@@ -148,7 +131,7 @@ package actor SourceRunner {
     /// Reports once a second whether a step that moves no memory is still being worked on.
     private func watchProgress() async {
         var activity = ProcessActivity(of: local.process.processID)
-        while await pause(for: .seconds(1)) {
+        for await _ in ticks(every: .seconds(1), isExact: true) {
             let isBusy = activity.hasWorked()
             switch rules.phase {
             case .preparing:
@@ -204,14 +187,13 @@ package actor SourceRunner {
 
     /// Looks at the transfer every 50 ms while something moves, and lets time pass for the rules.
     private func look() async {
-        while !Task.isCancelled {
+        for await _ in ticks(every: .milliseconds(50), startsNow: true) {
             if rules.phase == .transferring || rules.phase == .postCopy, let statistics = await transfer.statistics() {
                 lastStatistics = .now
                 tell(.statistics(statistics))
                 await shareBandwidth()
             }
             tell(.tick)
-            await pause(for: .milliseconds(50))
         }
     }
 
@@ -271,7 +253,7 @@ package actor SourceRunner {
         case .cancelTransfer:
             do {
                 // A cancellation that overtakes the order to send would be without effect.
-                while transfer.isStarting { try await Task.sleep(for: .milliseconds(5)) }
+                guard await transferStarts.wait(within: nil, until: { !transfer.isStarting }) else { throw CancellationError() }
                 if rules.phase == .preSwitchover, transfer.isToldToSwitchOver {
                     try await transfer.breakOffSwitchover()
                 } else {
@@ -368,7 +350,10 @@ package actor SourceRunner {
         // It may have been cancelled before this came to its turn.
         guard rules.maySend else { return }
         transfer.isStarting = true
-        defer { transfer.isStarting = false }
+        defer {
+            transfer.isStarting = false
+            transferStarts.signal()
+        }
         guard let way = transfer.way else { return tell(.transferFailed("The destination did not provide an address.")) }
         await local.set(.migrating)
         await attempt {
@@ -387,14 +372,6 @@ package actor SourceRunner {
         try await local.monitor.execute(.stop)
     }
 
-    private func confirmReceived() async {
-        let end = ContinuousClock.now + timeouts.stalled
-        while ContinuousClock.now < end, !Task.isCancelled {
-            if let state = try? await tools.peer.incomingState(id), state.phase == .received { return }
-            await pause(for: .milliseconds(5))
-        }
-    }
-
     private func commitOwnership(_ epoch: UInt64) async {
         await tools.pausePoint.wait(at: "committing")
         let successor = OwnershipRecord(vmID: local.machine.definition.id, owner: order.destination, epoch: epoch)
@@ -405,102 +382,6 @@ package actor SourceRunner {
             account.note =
                 "The result of the ownership change is unknown (\(reason)). Requesting that \(order.destination) take over the VM."
             tell(.ownershipUnknown)
-        }
-    }
-
-    /// Returns when the destination has answered, or is known to have been lost.
-    private func resumeDestination(_ epoch: UInt64) async { await untilSucceeded(after: epoch) { await self.orderToRun(epoch) } }
-
-    private func untilSucceeded(after epoch: UInt64, _ order: @escaping @Sendable () async -> Void) async {
-        await withTaskGroup(of: Void.self) { group in
-            group.addTask(operation: order)
-            group.addTask { await self.awaitSuccessor(after: epoch) }
-            await group.next()
-            group.cancelAll()
-        }
-    }
-
-    /// Returns when the destination was fenced and its machine given to another node. Its guest may have run before, so what is here is older than
-    /// the disk: the new owner boots it.
-    private func awaitSuccessor(after epoch: UInt64) async {
-        while await pause(for: .milliseconds(500)) {
-            guard let record = try? await tools.ownership.readToLeave(local.machine), record.epoch > epoch else { continue }
-            // A destination that returns the VM changes the owner before it replies. Its reply says whether the guest can resume here.
-            if record.owner == tools.node, await tools.ownership.wasReturned(local.machine, by: order.destination, after: epoch) {
-                continue
-            }
-            return tell(.failedOver(to: record.owner))
-        }
-    }
-
-    /// Repeats the order until the destination answers: it owns the machine, and what to do with ours is its to say.
-    private func orderToRun(_ epoch: UInt64) async {
-        await tools.pausePoint.wait(at: "resuming")
-        let end = ContinuousClock.now + timeouts.resuming
-        while !Task.isCancelled {
-            let first = await switchover.frames.firstBatch(cut: switchover.cut)
-            do {
-                let reply = try await tools.peer.resumeIncoming(ResumeRequest(migration: id, epoch: epoch, frames: first))
-                if let returned = reply.returnedEpoch {
-                    return tell(.destinationGone(returnedEpoch: returned, "QEMU exited on the destination before the VM resumed there."))
-                }
-                switchover.noteResumed()
-                await switchover.frames.begin(cut: switchover.cut, sent: first.count, reply: reply)
-                return tell(.destinationRuns)
-            } catch  where error.code == .refused {
-                // It may have read the log, or the record, and gone on by itself.
-                if await destinationRuns(epoch) {
-                    await switchover.frames.begin(cut: switchover.cut, sent: first.count, reply: nil)
-                    return tell(.destinationRuns)
-                }
-                return tell(.destinationGone(returnedEpoch: nil, error.message))
-            } catch {
-                publish("\(order.destination) owns \(order.vm) and does not respond. Retrying. (\(error.message))")
-            }
-            if ContinuousClock.now > end {
-                return tell(.destinationGone(returnedEpoch: nil, "\(order.destination) owns the VM and does not respond."))
-            }
-            await pause(for: .milliseconds(200))
-        }
-    }
-
-    private func destinationRuns(_ epoch: UInt64) async -> Bool {
-        guard let theirs = try? await tools.peer.ownMachines() else { return false }
-        return theirs.contains { $0.machine.name == order.vm && $0.owner == order.destination && $0.epoch >= epoch && $0.state == .running }
-    }
-
-    private func recoverPostCopy() async {
-        // A link that breaks again while it is taken up again is seen by the loop that is at it.
-        guard !transfer.isRecovering else { return }
-        transfer.isRecovering = true
-        defer { transfer.isRecovering = false }
-        publish("The migration link failed during post-copy. Trying to recover.")
-        while !Task.isCancelled, rules.phase == .postCopy {
-            do {
-                let ready = try await tools.peer.recoverIncoming(id)
-                try await transfer.recover(to: ready, at: order.destination, from: local.process.folder)
-                if try await transfer.hasRecovered(within: Self.recoveryPatience) { return }
-                tools.logger.info(
-                    "post-copy has not recovered yet: the destination did not accept the connection", metadata: ["id": "\(id)"])
-            } catch {
-                if let state = try? await tools.peerWithShortTimeout.incomingState(id), state.phase == .failed || state.phase == .unknown {
-                    return tell(.destinationLost("QEMU on \(order.destination) exited before it received all memory."))
-                }
-                tools.logger.info("post-copy has not recovered yet", metadata: ["id": "\(id)", "error": "\(error)"])
-            }
-            await pause(for: .milliseconds(500))
-        }
-    }
-
-    /// How long a new connection may take until memory flows again; then another one is made.
-    package static let recoveryPatience = Duration.seconds(8)
-
-    private func discardDestination() async {
-        do {
-            try await tools.peerWithShortTimeout.discardIncoming(id, reason: "The VM remains on the source node.")
-        } catch {
-            // The supervisor tells it again until it has heard.
-            tools.logger.warning("failed to request that the destination discard its copy", metadata: ["id": "\(id)", "error": "\(error)"])
         }
     }
 
@@ -568,56 +449,6 @@ package actor SourceRunner {
             forwardedFrames: await switchover.frames.delivered)
         publish()
         account.end()
-    }
-}
-
-/// What a source needs of its node.
-package struct SourceTools: Sendable {
-    package var node: NodeName
-    var peer: any PeerOperations
-    /// The same, for what need not be waited for long.
-    var peerWithShortTimeout: any PeerOperations
-    /// The same, for the preparation, whose timeout depends on its progress.
-    package var peerWithLongTimeout: any PeerOperations
-    /// Grows the thin disks before the destination opens them.
-    package var growDisks: @Sendable () async throws -> Void = {}
-    /// Flushes the write caches of the VM's volumes.
-    package var flushVolumes: @Sendable () async throws -> Void = {}
-    /// The queue of the node, which knows the link speed; nil in a validation test.
-    package var departures: Departures?
-    /// The requests that the guest has not completed, which the destination takes over.
-    package var guestRequests: GuestRequests?
-    var ownership: any OwnershipLog
-    /// Whether machines may run on this node at all now.
-    var mayRun: @Sendable () async -> Bool
-    /// Told when little is left to send, perhaps several times.
-    package var noteSent: @Sendable () -> Void
-    /// How many machines leave the node now: they keep to a bandwidth together.
-    package var sharers: @Sendable () -> Int
-    package var pausePoint: MigrationPausePoint
-    package var streams: MemoryStreams
-    package var acceleration: Acceleration
-    package var qemuVersion: String
-    package var logger: Logger
-
-    package init(
-        node: NodeName, peer: any PeerOperations, peerWithShortTimeout: any PeerOperations, ownership: any OwnershipLog,
-        mayRun: @escaping @Sendable () async -> Bool, noteSent: @escaping @Sendable () -> Void, sharers: @escaping @Sendable () -> Int,
-        pausePoint: MigrationPausePoint, streams: MemoryStreams, acceleration: Acceleration, qemuVersion: String, logger: Logger
-    ) {
-        self.node = node
-        self.peer = peer
-        self.peerWithShortTimeout = peerWithShortTimeout
-        peerWithLongTimeout = peer
-        self.ownership = ownership
-        self.mayRun = mayRun
-        self.noteSent = noteSent
-        self.sharers = sharers
-        self.pausePoint = pausePoint
-        self.streams = streams
-        self.acceleration = acceleration
-        self.qemuVersion = qemuVersion
-        self.logger = logger
     }
 }
 

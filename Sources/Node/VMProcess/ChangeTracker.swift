@@ -1,5 +1,6 @@
 import ClusterModel
 import DiskImages
+import Executors
 import Foundation
 import NBDClient
 import QEMU
@@ -76,20 +77,18 @@ package struct ChangeTracker: Sendable {
 
     /// Returns the block nodes once no bitmaps are expected from a migration. Bitmaps that miss the timeout are lost.
     private func nodesAfterArrival() async throws -> [QMPBlockNode] {
-        let deadline = ContinuousClock.now + arrivalTimeout
-        while true {
-            let all = try await local.monitor.execute(.queryNamedBlockNodes)
-            var isWaiting = false
-            for node in all {
-                for name in (node.bitmaps ?? []).compactMap(\.name) where name.hasPrefix(BitmapImage.interimPrefix) {
-                    isWaiting = true
-                    guard ContinuousClock.now >= deadline else { continue }
-                    try await local.monitor.execute(.bitmapRemove(name, of: node.nodeName ?? ""))
-                }
-            }
-            guard isWaiting else { return all.filter { $0.nodeName?.hasPrefix(BitmapImage.nodePrefix) != true } }
-            try await Task.sleep(for: .milliseconds(50))
+        func expected(of node: QMPBlockNode) -> [String] {
+            (node.bitmaps ?? []).compactMap(\.name).filter { $0.hasPrefix(BitmapImage.interimPrefix) }
         }
+        var all: [QMPBlockNode] = []
+        let hasArrived = try await poll(within: arrivalTimeout, every: .milliseconds(50)) {
+            all = try await local.monitor.execute(.queryNamedBlockNodes)
+            return all.flatMap(expected).isEmpty
+        }
+        if hasArrived { return all.filter { $0.nodeName?.hasPrefix(BitmapImage.nodePrefix) != true } }
+        try Task.checkCancellation()
+        for node in all { for name in expected(of: node) { try await local.monitor.execute(.bitmapRemove(name, of: node.nodeName ?? "")) } }
+        return try await nodesAfterArrival()
     }
 
     /// The bitmap name that a backup records. All disks use it.

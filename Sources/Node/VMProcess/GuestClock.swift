@@ -45,8 +45,7 @@ actor GuestClock {
 
     private func set() async {
         var problem = "The guest agent does not respond."
-        attempts: for _ in 0..<Self.attempts {
-            guard await pause(for: Self.delay) else { return }
+        attempts: for await _ in ticks(every: Self.delay, isExact: true).prefix(Self.attempts) {
             do { guard try await monitor.isAgentThere else { return } } catch {
                 problem = "\(error)"
                 continue

@@ -261,16 +261,16 @@ extension LocalMachine {
 
     private func awaitCopies(_ copies: [DiskCopy], _ progress: @Sendable (Double) -> Void) async throws {
         let ids = Set(copies.map(\.target))
-        while true {
+        let isComplete = try await poll(within: nil, every: .milliseconds(100)) {
             // Pausing the guest blocks the monitor until the pending requests of the copy have completed.
             let jobs = try await monitor.execute(.queryJobs, within: .seconds(60)).filter { ids.contains($0.id) }
             guard jobs.count == ids.count else { throw CopyFailure(reason: "another operation canceled the copy job") }
             let (done, all) = jobs.reduce((0.0, 0.0)) { ($0.0 + Double($1.current), $0.1 + Double($1.total)) }
             if all > 0 { progress(done / all) }
             if let error = jobs.lazy.compactMap(\.error).first { throw CopyFailure(reason: Self.explain(error)) }
-            if jobs.allSatisfy({ $0.status == .concluded }) { return }
-            try await Task.sleep(for: .milliseconds(100))
+            return jobs.allSatisfy { $0.status == .concluded }
         }
+        guard isComplete else { throw CancellationError() }
     }
 
     /// What a view says whose filter has given up (block/copy-before-write.c, `cbw_snapshot_read_lock`).
@@ -350,13 +350,9 @@ extension LocalMachine {
     }
 
     private func endJobs() async throws {
-        let end = ContinuousClock.now + .seconds(15)
-        while true {
+        let timeout = CopyFailure(reason: "QEMU has not stopped an earlier copy job. Try again in a moment")
+        try await poll(within: .seconds(15), every: .milliseconds(50), else: timeout) {
             let jobs = try await monitor.execute(.queryJobs).filter { $0.id.hasPrefix(DiskCopy.prefix) }
-            if jobs.isEmpty { return }
-            guard ContinuousClock.now < end else {
-                throw CopyFailure(reason: "QEMU has not stopped an earlier copy job. Try again in a moment")
-            }
             for job in jobs {
                 // Refused when it has just ended by itself, or is gone.
                 if job.status == .concluded {
@@ -365,7 +361,7 @@ extension LocalMachine {
                     _ = try? await monitor.execute(.jobCancel(id: job.id))
                 }
             }
-            try await Task.sleep(for: .milliseconds(50))
+            return jobs.isEmpty
         }
     }
 

@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import QEMU
 import QMP
@@ -84,15 +85,14 @@ extension LocalMachine {
     /// - Throws: ``DeviceHeld`` when the guest does not let go of one.
     package func unplug(_ ids: Set<String>) async throws {
         for id in ids.sorted() {
-            let end = ContinuousClock.now + Self.patience
             var asked: ContinuousClock.Instant?
-            while let device = try await removableDevice(for: id) {
-                guard ContinuousClock.now < end else { throw DeviceHeld(device: id) }
+            try await poll(within: Self.patience, every: .milliseconds(50), else: DeviceHeld(device: id)) {
+                guard let device = try await removableDevice(for: id) else { return true }
                 if asked.map({ ContinuousClock.now - $0 > .seconds(5) }) ?? true {
                     try await ask(toLetGoOf: device, isFirst: asked == nil)
                     asked = .now
                 }
-                try await Task.sleep(for: .milliseconds(50))
+                return false
             }
             try await removeFreedBackends(of: id)
         }
@@ -118,12 +118,10 @@ extension LocalMachine {
 
     /// QEMU lets go of what stands behind a device a moment after the device is gone: its memory has to be out of all processors' sight first.
     private func removeFreedBackends(of id: String) async throws {
-        let end = ContinuousClock.now + .seconds(5)
-        while true {
-            do throws(QMPError) { return try await removeBackends(of: id) } catch {
-                guard error.isRefusal, ContinuousClock.now < end else { throw error }
-            }
-            try await Task.sleep(for: .milliseconds(50))
+        try await retry(within: .seconds(5), every: .milliseconds(50)) { () async throws(QMPError) in
+            try await removeBackends(of: id)
+        } if: {
+            $0.isRefusal
         }
     }
 

@@ -15,11 +15,8 @@ extension LocalMachine {
         try await monitor.execute(.migrateIncoming(at: "unix:" + memorySocket))
         try await StoredStream(byteCount: image.byteCount, checksum: image.checksum)
             .send(from: source, to: memorySocket) { progress.advance(to: $0) }
-        let end = ContinuousClock.now + .seconds(60)
-        while try await arrival() != .received {
-            guard ContinuousClock.now < end else { throw APIError(.timeout, "QEMU did not load the memory within 60 s.") }
-            try await Task.sleep(for: .milliseconds(10))
-        }
+        let timeout = APIError(.timeout, "QEMU did not load the memory within 60 s.")
+        try await poll(within: .seconds(60), every: .milliseconds(10), else: timeout) { try await arrival() == .received }
     }
 
     /// Writes the memory of a stopped guest. Its disks are inactive afterward.
@@ -43,12 +40,11 @@ extension LocalMachine {
 
     /// Waits until QEMU has ended a transfer whose socket is closed.
     package nonisolated func memoryTransferOutcome() async throws -> QMPMigrationInfo {
-        let end = ContinuousClock.now + .seconds(30)
-        while true {
+        let timeout = APIError(.timeout, "QEMU did not end the memory transfer within 30 s.")
+        return try await poll(within: .seconds(30), every: .milliseconds(10), else: timeout) { () -> QMPMigrationInfo? in
             let info = try await monitor.execute(.queryMigrate)
-            if info.status.isFinal || info.status == .notStarted, try await condition() != .switchingOver { return info }
-            guard ContinuousClock.now < end else { throw APIError(.timeout, "QEMU did not end the memory transfer within 30 s.") }
-            try await Task.sleep(for: .milliseconds(10))
+            guard info.status.isFinal || info.status == .notStarted else { return nil }
+            return try await condition() == .switchingOver ? nil : info
         }
     }
 

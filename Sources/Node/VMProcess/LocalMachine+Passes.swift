@@ -80,15 +80,13 @@ extension LocalMachine {
 
     /// An export keeps its node and its bitmap until its last request has completed.
     private func removePassExports() async throws {
-        let deadline = ContinuousClock.now + .seconds(15)
-        while true {
-            let exports = try await monitor.execute(.queryBlockExports).filter { $0.id.hasPrefix(DiskCopy.passPrefix) }
-            if exports.isEmpty { return }
-            guard ContinuousClock.now < deadline else {
-                throw CopyFailure(reason: "QEMU has not completed the reads of a replication cycle. Check the storage and try again")
-            }
+        let timeout = CopyFailure(reason: "QEMU has not completed the reads of a replication cycle. Check the storage and try again")
+        let query = { try await self.monitor.execute(.queryBlockExports).filter { $0.id.hasPrefix(DiskCopy.passPrefix) } }
+        try await poll(within: .seconds(15), every: .milliseconds(10), else: timeout) {
+            let exports = try await query()
             for export in exports where !export.isShuttingDown { try await monitor.execute(.blockExportDel(id: export.id)) }
-            if exports.contains(where: \.isShuttingDown) { try await Task.sleep(for: .milliseconds(10)) }
+            // An idle export is gone at once.
+            return exports.isEmpty ? true : try await query().isEmpty
         }
     }
 }

@@ -271,13 +271,11 @@ package actor LocalMachine {
     package func dirtyBytesPerSecond() async throws -> UInt64 {
         try await monitor.execute(.calcDirtyRate(seconds: 1))
         let timeout = MigrationTimeouts(memoryBytes: UInt64(machine.definition.memoryMiB) << 20).stalled
-        let end = ContinuousClock.now + timeout
-        while ContinuousClock.now < end {
+        let silence = QMPError.timeout(command: "query-dirty-rate", deadline: timeout)
+        return try await poll(within: timeout, every: .milliseconds(20), else: silence) { () -> UInt64? in
             let rate = try await monitor.execute(.queryDirtyRate, within: timeout)
-            if rate.status == .measured, let mebibytes = rate.mebibytesPerSecond { return UInt64(max(mebibytes, 0)) << 20 }
-            try await Task.sleep(for: .milliseconds(20))
+            return rate.status == .measured ? rate.mebibytesPerSecond.map { UInt64(max($0, 0)) << 20 } : nil
         }
-        throw QMPError.timeout(command: "query-dirty-rate", deadline: timeout)
     }
 
     /// By its agent where there is one, because many guests ignore the power button.

@@ -21,7 +21,7 @@ extension ReplicationService {
 
     /// While this node is the leader, starts to replicate the VMs that get the tag of a rule.
     func applyRules() async {
-        while await pause(about: .seconds(2)) {
+        for await _ in ticks(every: .seconds(2)) {
             if await context.stateToLead()?.machinesAwaitingReplication.isEmpty == false { await submit(batch: .applyRules) }
         }
     }

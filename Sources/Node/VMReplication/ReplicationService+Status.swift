@@ -19,7 +19,7 @@ extension ReplicationService {
     func monitorLag() async {
         let start = ContinuousClock.now
         var lag = ReplicationLag()
-        while await pause(about: .seconds(5)) {
+        for await _ in ticks(every: .seconds(5)) {
             guard let state = await context.stateToLead() else {
                 lag = ReplicationLag()
                 continue

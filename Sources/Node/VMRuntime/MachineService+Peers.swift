@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Logging
 import MigrationRules
@@ -90,10 +91,8 @@ extension MachineService: PeerOperations {
     /// A machine that left a moment ago may still be forwarding frames; that normally takes less than a second, and 5 s if its
     /// announcement does not reach this node.
     private func awaitDeparture(of name: VMName) async throws(APIError) {
-        let end = ContinuousClock.now + .seconds(8)
-        while await roster[name]?.isMigrating == true, ContinuousClock.now < end {
-            do { try await Task.sleep(for: .milliseconds(20)) } catch { throw translate(error, while: "Preparing \(name)") }
-        }
+        let hasLeft = await roster[name]?.changes.wait(within: .seconds(8)) { await roster[name]?.isMigrating != true }
+        if hasLeft == false, Task.isCancelled { throw translate(CancellationError(), while: "Preparing \(name)") }
     }
 
     /// What keeps this node from receiving a machine; asked beforehand, and again before it is built.

@@ -52,8 +52,8 @@ extension MachineService {
     private func checkMove(of name: VMName) async throws(APIError) {
         try await requireQuorum(to: "receive a VM")
         // The QEMU of an earlier migration would take the move for a rollback, and resume with outdated memory.
-        try await wait(orFail: "\(node) is still cleaning up after an earlier migration of \(name). Try again in a moment.") {
-            roster[name] == nil
+        guard await roster[name]?.changes.wait(within: .seconds(8), until: { roster[name] == nil }) != false else {
+            throw error(.busy, "\(node) is still cleaning up after an earlier migration of \(name). Try again in a moment.")
         }
         let visible = await storage.visibleDisks()
         if let disk = await registry.state?.machines[name]?.machine.neededDisks.first(where: { !visible.contains($0) }) {
@@ -63,17 +63,11 @@ extension MachineService {
 
     /// Returns when this node accepts requests for a VM that was moved to it.
     private func adopt(_ name: VMName) async throws(APIError) {
-        try await wait(orFail: "\(node) has not adopted \(name) yet. See: apus vm show \(name)") {
+        let isAdopted = await poll(within: .seconds(8), every: .milliseconds(20)) {
             guard let entry = await registry.state?.machines[name], entry.owner == registry.nodeID else { return false }
             await follower.takeUp(name)
             return await roster[name]?.record?.owner == node
         }
-    }
-
-    private func wait(orFail message: String, until isDone: () async -> Bool) async throws(APIError) {
-        let deadline = ContinuousClock.now + .seconds(8)
-        while await !isDone() {
-            guard ContinuousClock.now < deadline, await pause(for: .milliseconds(20)) else { throw error(.busy, message) }
-        }
+        guard isAdopted else { throw error(.busy, "\(node) has not adopted \(name) yet. See: apus vm show \(name)") }
     }
 }

@@ -152,11 +152,8 @@ extension MachineService: MachineOperations {
         let id = await registry.state?.machines[name]?.machine.definition.id
         try await owner.call(purges ? Endpoints.purgeMachine : Endpoints.deleteMachine, name)
         // The owner can apply the deletion before this node does. The next request of the client must see it.
-        let deadline = ContinuousClock.now + .seconds(10)
-        while let id, await registry.state?.machine(withID: id) != nil {
-            guard ContinuousClock.now < deadline, await pause(for: .milliseconds(10)) else {
-                throw error(.timeout, "\(name) was deleted, but \(node) has not received the change yet. See: apus cluster status")
-            }
+        if let id, await !registry.wait(within: .seconds(10), until: { await registry.state?.machine(withID: id) == nil }) {
+            throw error(.timeout, "\(name) was deleted, but \(node) has not received the change yet. See: apus cluster status")
         }
     }
 
@@ -167,12 +164,11 @@ extension MachineService: MachineOperations {
         if let owner = try await remoteOwner(of: name) { return try await owner.startMachine(name) }
         if try await controller(of: name).start() { return try await machine(name) }
         // Until it runs on the node that may run it, or for half a minute.
-        let end = ContinuousClock.now + .seconds(30)
-        while true {
+        let running = try await poll(within: .seconds(30), every: .milliseconds(100)) { () async throws(APIError) -> VMStatus? in
             let status = try await machine(name)
-            if status.processID != nil && status.state != .starting || ContinuousClock.now > end { return status }
-            do { try await Task.sleep(for: .milliseconds(100)) } catch { return status }
+            return status.processID != nil && status.state != .starting ? status : nil
         }
+        return if let running { running } else { try await machine(name) }
     }
 
     public func stopMachine(_ name: VMName, force: Bool) async throws(APIError) -> VMStatus {

@@ -26,7 +26,7 @@ extension StorageAccess {
         let whole = disks.reduce(0) { $0 + (machine.exportedByteCount(of: $1) ?? 0) }
         // The data path may be starting anew; QEMU finds it again within a second.
         var end = ContinuousClock.now + .seconds(60)
-        while true {
+        let isComplete = try await poll(within: nil, every: .milliseconds(100)) {
             let copies = try await copies(of: disks, machine)
             if let problem = copies.lazy.compactMap(\.problem).first {
                 throw APIError(.failed, "Failed to copy the disks: \(problem).", node: name)
@@ -34,25 +34,21 @@ extension StorageAccess {
             let done = copies.reduce(0) { $0 + $1.byteCount }
             progress(done)
             // Each says the last byte only when the rest is durable.
-            if copies.count == disks.count, done == whole { return }
+            if copies.count == disks.count, done == whole { return true }
             if copies.count == disks.count {
                 end = .now + .seconds(60)
             } else if ContinuousClock.now > end {
                 throw APIError(.failed, "The data path on \(name) did not start copying the disks. Check the apus-diskd log.", node: name)
             }
-            try await Task.sleep(for: .milliseconds(100))
+            return false
         }
+        guard isComplete else { throw CancellationError() }
     }
 
     /// Waits until nothing that was copied can be written any more.
     package func awaitEndOfCopies(of disks: Set<String>, _ machine: VirtualMachine) async throws {
-        let end = ContinuousClock.now + .seconds(30)
-        while try await !copies(of: disks, machine).isEmpty {
-            guard ContinuousClock.now < end else {
-                throw APIError(.timeout, "Timed out waiting for the data path on \(name) to stop copying.", node: name)
-            }
-            try await Task.sleep(for: .milliseconds(20))
-        }
+        let timeout = APIError(.timeout, "Timed out waiting for the data path on \(name) to stop copying.", node: name)
+        try await poll(within: .seconds(30), every: .milliseconds(20), else: timeout) { try await copies(of: disks, machine).isEmpty }
     }
 
     /// What the data path says of those that it copies.

@@ -53,12 +53,15 @@ enum RepositoryBackup {
 
     /// Again and again for half a minute: there may be no quorum, or another node is just taking the lead.
     private static func order(_ vm: isolated some VMHandle, _ command: ClusterCommand) async {
-        for _ in 0..<10 {
+        var attemptsLeft = 10
+        await poll(within: nil, every: .seconds(3)) {
+            attemptsLeft -= 1
             switch await vm.registry.order(command) {
-            case .applied: return
-            case .rejected(let reason): return vm.log("failed to record a backup in the configuration", APIError(.refused, reason))
-            case .notTaken, .unknown: await pause(for: .seconds(3))
+            case .applied: break
+            case .rejected(let reason): vm.log("failed to record a backup in the configuration", APIError(.refused, reason))
+            case .notTaken, .unknown: return attemptsLeft == 0
             }
+            return true
         }
     }
 

@@ -1,8 +1,11 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Executors
 import Foundation
 import Logging
+import Membership
+import NodeContext
 import NodeStorage
 import Restic
 import VMRuntime
@@ -72,12 +75,12 @@ extension ClusterRestoration {
         _ former: ClusterMachine, from backups: [FoundBackup], _ report: @Sendable (String) async -> Void
     ) async throws -> Bool {
         let (name, id) = (former.name, former.machine.definition.id)
-        let end = ContinuousClock.now + Self.cleanupLimit
-        while try await state().machines[name]?.machine.isIncomplete == true {
-            guard ContinuousClock.now < end else {
-                throw APIError(.timeout, "An incomplete VM has the same name. See: apus vm show \(name)")
-            }
-            try await Task.sleep(for: .milliseconds(500))
+        let isNameFree = try await environment.registry.wait(within: Self.cleanupLimit) {
+            try await self.state().machines[name]?.machine.isIncomplete != true
+        }
+        guard isNameFree else {
+            try Task.checkCancellation()
+            throw APIError(.timeout, "An incomplete VM has the same name. See: apus vm show \(name)")
         }
         if try await !state().knownMachines.contains(where: { $0.id == id }) {
             guard !backups.isEmpty else { return false }

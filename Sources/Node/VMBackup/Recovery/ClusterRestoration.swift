@@ -70,11 +70,9 @@ package struct ClusterRestoration: Sendable {
     }
 
     private func awaitLevel() async throws {
-        let end = ContinuousClock.now + Self.levelPatience
         // Where it is not raised, the first change that needs it says why.
-        while ContinuousClock.now < end, (try? await state())?.hasLevel(ClusterCoding.version) != true {
-            try await Task.sleep(for: .milliseconds(200))
-        }
+        await environment.registry.wait(within: Self.levelPatience) { await (try? state())?.hasLevel(ClusterCoding.version) == true }
+        try Task.checkCancellation()
     }
 
     private func plan() async throws -> RestorePlan {
@@ -122,13 +120,14 @@ package struct ClusterRestoration: Sendable {
 
     /// Waits until the owners have adopted the VMs. Until then, commands for these VMs fail.
     private func waitForOwners(of names: Set<VMName>, _ report: @Sendable (String) async -> Void) async throws {
-        let end = ContinuousClock.now + Self.ownerPatience
-        while true {
-            let pending = names.subtracting(try await machines.machines().filter { $0.state != .unknown }.map(\.machine.name))
-            if pending.isEmpty { return }
-            guard ContinuousClock.now < end else { return await report("VMs whose owners have not responded yet: \(pending.count)") }
-            try await Task.sleep(for: .milliseconds(250))
+        var pending = names
+        try await poll(within: Self.ownerPatience, every: .milliseconds(250)) {
+            pending = names.subtracting(try await machines.machines().filter { $0.state != .unknown }.map(\.machine.name))
+            return pending.isEmpty
         }
+        guard !pending.isEmpty else { return }
+        try Task.checkCancellation()
+        await report("VMs whose owners have not responded yet: \(pending.count)")
     }
 
     private func add(_ machine: ClusterMachine, to owner: NodeID) async throws {
@@ -284,19 +283,14 @@ package struct ClusterRestoration: Sendable {
     }
 
     private func start(_ name: VMName) async -> String? {
-        let end = ContinuousClock.now + Self.ownerPatience
-        while true {
-            do throws(APIError) {
-                _ = try await machines.startMachine(name)
-                return nil
-            } catch {
-                guard [.unreachable, .notFound].contains(error.code), ContinuousClock.now < end, !Task.isCancelled else {
-                    return "\(name) was not started: \(error.message)"
-                }
-                // Ends early when cancelled, which is seen above.
-                try? await Task.sleep(for: .milliseconds(500))
+        do throws(APIError) {
+            _ = try await retry(within: Self.ownerPatience, every: .milliseconds(500)) { () async throws(APIError) in
+                try await machines.startMachine(name)
+            } if: {
+                [.unreachable, .notFound].contains($0.code)
             }
-        }
+            return nil
+        } catch { return "\(name) was not started: \(error.message)" }
     }
 
     // MARK: What was found

@@ -20,8 +20,8 @@ struct RehearsalCoordinator: SitePart {
     func run() async {
         await Requester.$name.withValue(Requester.nobody) {
             await withDiscardingTaskGroup { group in
-                group.addTask { while await clock.sleep(about: .seconds(60)) { await markOverdue() } }
-                group.addTask { while await clock.sleep(about: .seconds(1)) { await performNextAction() } }
+                group.addTask { for await _ in ticks(every: .seconds(60), clock: clock) { await markOverdue() } }
+                group.addTask { for await _ in ticks(every: .seconds(1), clock: clock) { await performNextAction() } }
             }
         }
     }
@@ -73,7 +73,8 @@ struct RehearsalCoordinator: SitePart {
         let outcome: Result<NoContent, APIError> = await withDiscardingTaskGroup { group in
             group.addTask {
                 let result = await runner.run(schedule.vms)
-                while !Task.isCancelled, await !submit(.complete(result: result)), await clock.sleep(for: .seconds(1)) {}
+                guard !Task.isCancelled else { return }
+                await poll(within: nil, every: .seconds(1), clock: clock) { await submit(.complete(result: result)) }
             }
             defer { group.cancelAll() }
             return await awaitEnd(of: run, job)
@@ -85,16 +86,18 @@ struct RehearsalCoordinator: SitePart {
 
     /// Waits until the log ends the rehearsal, or this node is no longer the leader.
     private func awaitEnd(of run: RehearsalRun, _ job: Job) async -> Result<NoContent, APIError> {
-        while await clock.sleep(for: .milliseconds(250)), let state = await log.stateToLead() {
-            if state.isRehearsalRunning(run.id) { continue }
-            let record = state.rehearsals?[run.name]
-            guard let result = record?.result, result.id == run.id else {
-                job.markCanceled()
-                return .failure(error(.refused, record?.abort?.reason ?? "Rehearsal \(run.name) was removed."))
-            }
-            return result.problem.map { .failure(error(.failed, $0)) } ?? .success(NoContent())
+        var state: ClusterState?
+        let hasEnded = await poll(within: nil, every: .milliseconds(250), clock: clock) {
+            state = await log.stateToLead()
+            return state?.isRehearsalRunning(run.id) != true
         }
-        return .failure(error(.failed, Self.interruption))
+        guard hasEnded, let state else { return .failure(error(.failed, Self.interruption)) }
+        let record = state.rehearsals?[run.name]
+        guard let result = record?.result, result.id == run.id else {
+            job.markCanceled()
+            return .failure(error(.refused, record?.abort?.reason ?? "Rehearsal \(run.name) was removed."))
+        }
+        return result.problem.map { .failure(error(.failed, $0)) } ?? .success(NoContent())
     }
 
     /// Returns whether the log has applied the change.

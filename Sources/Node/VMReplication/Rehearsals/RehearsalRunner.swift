@@ -48,14 +48,17 @@ actor RehearsalRunner {
     }
 
     private func awaitGuests(since origin: Duration) async throws {
-        while case let pending = progress.pending, !pending.isEmpty {
+        let isComplete = try await poll(within: nil, every: .milliseconds(500), clock: site.clock) {
+            let pending = progress.pending
+            guard !pending.isEmpty else { return true }
             let (total, done) = (progress.vms.count, progress.vms.count - pending.count)
             job.report(JobProgress(step: "\(done) of \(total) guests checked", fraction: Double(done) / Double(total)))
             for first in stride(from: 0, to: pending.count, by: SiteFailover.concurrency) {
                 try await check(Array(pending[first...].prefix(SiteFailover.concurrency)), since: origin)
             }
-            guard await site.clock.sleep(for: .milliseconds(500)) else { throw CancellationError() }
+            return false
         }
+        guard isComplete else { throw CancellationError() }
     }
 
     private func check(_ copies: [VMName], since origin: Duration) async throws {

@@ -40,7 +40,8 @@ actor ReplicaAccess: SitePart {
     nonisolated let fence = WriteFence()
     var maintenance = JournalMaintenance.Schedule()
     private let id: UUID
-    private var isLocked = false
+    private var isLocked = false { didSet { if !isLocked { unlocks.signal() } } }
+    private let unlocks = Broadcast()
     private var users: [UUID: User] = [:]
     private var session: Session?
     private var closing: Task<Void, Never>?
@@ -126,17 +127,18 @@ actor ReplicaAccess: SitePart {
     /// Verifies in the log and on the volume that this node owns the VM.
     func disks(enforcingQuota: Bool = true) async throws -> ReplicaDisks {
         try await storage.waitForWriteAccess(to: Set(replicas.entry(id).machine.extents.values.map(\.disk)))
+        let reassigned = error(.busy, "The replica is being assigned to another node. Try again in a moment.")
         // The controller of a reassigned VM appears within a second.
-        let end = ContinuousClock.now + .seconds(5)
-        repeat {
+        let disks = try await poll(within: .seconds(5), every: .milliseconds(50)) { () -> ReplicaDisks? in
             let entry = try await replicas.entry(id)
-            guard entry.owner == registry.nodeID else { break }
-            guard let vm = tools.handle(of: entry.name), await vm.stored.machine.definition.id == id else { continue }
-            guard try await vm.ownedRecord(isStuck: false).epoch == entry.epoch else { continue }
+            guard entry.owner == registry.nodeID else { throw reassigned }
+            guard let vm = tools.handle(of: entry.name), await vm.stored.machine.definition.id == id else { return nil }
+            guard try await vm.ownedRecord(isStuck: false).epoch == entry.epoch else { return nil }
             fence.admit(entry.epoch)
             return ReplicaDisks(runtime: runtime, vm: vm, verified: entry, fence: fence, enforcesQuota: enforcingQuota)
-        } while await pause(for: .milliseconds(50)) && ContinuousClock.now < end
-        throw error(.busy, "The replica is being assigned to another node. Try again in a moment.")
+        }
+        guard let disks else { throw reassigned }
+        return disks
     }
 
     /// Makes the disks of a former primary its newest point, unless that was done before.
@@ -176,14 +178,13 @@ actor ReplicaAccess: SitePart {
     }
 
     private func lock() async throws {
-        let end = ContinuousClock.now + .seconds(30)
-        while isLocked {
-            guard ContinuousClock.now < end else {
-                throw error(.busy, "The disks of the replica are being moved, resized or reverted. Try again later.")
-            }
-            try await Task.sleep(for: .milliseconds(10))
+        let isAcquired = await unlocks.wait(within: .seconds(30)) {
+            defer { isLocked = true }
+            return !isLocked
         }
-        isLocked = true
+        guard !isAcquired else { return }
+        try Task.checkCancellation()
+        throw error(.busy, "The disks of the replica are being moved, resized or reverted. Try again later.")
     }
 
     private func cancelUsers(where isAffected: (Purpose) -> Bool) async {

@@ -4,6 +4,7 @@ import ClusterRules
 import DiskImages
 import Executors
 import Foundation
+import Membership
 import NodeContext
 import NodeStorage
 import RecoveryPoints
@@ -219,12 +220,8 @@ struct ReplicaDisks: SitePart {
     private func change(_ request: RoomOrder) async throws {
         try await toItsEnd { () async throws in
             let changed = try await allocator.change(request).machine
-            let end = ContinuousClock.now + .seconds(10)
-            while try await entry().machine != changed {
-                guard ContinuousClock.now < end else {
-                    throw error(.timeout, "Timed out allocating space for \(verified.name). Try again.")
-                }
-                await pause(for: .milliseconds(5))
+            guard try await registry.wait(within: .seconds(10), until: { try await entry().machine == changed }) else {
+                throw error(.timeout, "Timed out allocating space for \(verified.name). Try again.")
             }
             try await vm.refreshStored()
         }

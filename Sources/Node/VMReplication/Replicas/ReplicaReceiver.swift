@@ -44,7 +44,7 @@ final class ReplicaReceiver: SitePart {
     }
 
     private func sendKeepalives() async throws {
-        while await pause(about: .seconds(10)) {
+        for await _ in ticks(every: .seconds(10)) {
             if isWorking.withLock({ $0 }) { try await channel.send(ReplicaReply.working) }
         }
     }

@@ -17,7 +17,7 @@ extension ReplicaStorage {
     }
 
     private func maintainJournals() async {
-        while await pause(about: .seconds(2)) {
+        for await _ in ticks(every: .seconds(2)) {
             guard gate.mayStart, let own = registry.nodeID, let state = await registry.state else { continue }
             for entry in state.machines.values where entry.owner == own && entry.machine.hasJournal == true && !Task.isCancelled {
                 let id = entry.machine.definition.id
@@ -27,7 +27,7 @@ extension ReplicaStorage {
     }
 
     private func leaveDrainedNode() async {
-        while await pause(about: .seconds(5)) {
+        for await _ in ticks(every: .seconds(5)) {
             guard gate.mayStart, let own = registry.nodeID, let state = await registry.state else { continue }
             for entry in state.machines.values where entry.owner == own && entry.isStandby {
                 do { try await maintain(entry, in: state) } catch {

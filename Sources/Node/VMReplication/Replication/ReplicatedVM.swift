@@ -22,19 +22,13 @@ struct ReplicatedVM: Sendable {
     func whenIdle<Value: Sendable>(within limit: Duration = .seconds(60), _ body: @Sendable () async throws -> Value) async throws -> Value
     {
         guard takesLock else { return try await body() }
-        let deadline = ContinuousClock.now + limit
-        repeat {
-            let result: Result<Value, any Error>?
-            if let local = await controller.local {
-                // Wait for the freeze of a backup without the lock, so that thin disks can grow while the guest flushes.
-                result = await local.setupGate.run { await Self.ifIdle(controller, body) }
-            } else {
-                result = await Self.ifIdle(controller, body)
-            }
-            if let result { return try result.get() }
-            try await Task.sleep(for: .milliseconds(20))
-        } while ContinuousClock.now < deadline
-        throw CycleInterruption.operation
+        let result = try await poll(within: limit, every: .milliseconds(20), else: CycleInterruption.operation) {
+            () -> Result<Value, any Error>? in
+            guard let local = await controller.local else { return await Self.ifIdle(controller, body) }
+            // Wait for the freeze of a backup without the lock, so that thin disks can grow while the guest flushes.
+            return await local.setupGate.run { await Self.ifIdle(controller, body) }
+        }
+        return try result.get()
     }
 
     /// Returns nil if the lock is not available.

@@ -45,11 +45,15 @@ actor ReplicationSender {
     /// Replicates until the task is canceled.
     func run(with tools: MachineTools) async {
         self.tools = tools
-        repeat {
-            await refresh()
-            startDueCycles()
-            listLongCycles(in: tools.environment.jobs)
-        } while await pause(about: .milliseconds(jobs.isEmpty ? 1_000 : 250))
+        for await _ in ticks(every: .seconds(1), startsNow: true) {
+            // The rounds are more frequent while this node replicates a VM.
+            for await _ in ticks(every: .milliseconds(250), startsNow: true) {
+                await refresh()
+                startDueCycles()
+                listLongCycles(in: tools.environment.jobs)
+                if jobs.isEmpty { break }
+            }
+        }
         self.tools = nil
         let tasks = jobs.values.compactMap(\.task) + cleanups.values
         for task in tasks { task.cancel() }

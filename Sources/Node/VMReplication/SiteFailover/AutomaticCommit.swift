@@ -17,19 +17,15 @@ struct AutomaticCommit: SitePart {
 
     /// Runs until it is canceled.
     func run() async {
-        var failed: Set<UUID> = []
-        while await clock.sleep(about: .seconds(1)) {
+        for await _ in ticks(every: .seconds(1), clock: clock) {
             guard gate.mayStart, let own = registry.nodeID, let state = await registry.state else { continue }
-            let candidates = state.machines.values.filter { $0.owner == own && $0.uncommittedFailover?.isRestoring == false }
-            failed.formIntersection(candidates.map(\.machine.definition.id))
-            for entry in candidates {
+            for entry in state.machines.values where entry.owner == own && entry.uncommittedFailover?.isRestoring == false {
                 guard let vm = tools.handle(of: entry.name) else { continue }
                 do {
                     try await commitIfNeeded(entry, vm)
                 } catch {
-                    guard failed.insert(entry.machine.definition.id).inserted else { continue }
                     let cause = translate(error, while: "Committing the failover of \(entry.name)").message
-                    recordEvent(entry.name, "Apus failed to free the space of the recovery points, and will retry. \(cause)", .warning)
+                    recordCondition(entry.name, "Apus failed to free the space of the recovery points, and will retry. \(cause)")
                 }
             }
         }

@@ -32,38 +32,38 @@ struct ClaimExchange: SitePart {
     /// Polls all paired sites until it is canceled.
     func run() async {
         var polls: [UUID: Task<Void, Never>] = [:]
-        repeat {
+        for await _ in ticks(every: .seconds(1), startsNow: true, clock: clock) {
             guard let settings = await registry.state?.sites else { continue }
             let paired = Set(settings.peers.values.map(\.id))
-            for site in paired where polls[site] == nil { polls[site] = Task { await poll(site) } }
+            for site in paired where polls[site] == nil { polls[site] = Task { await follow(site) } }
             for site in polls.keys where !paired.contains(site) { polls.removeValue(forKey: site)?.cancel() }
             contacts.changes.put(())
-        } while await clock.sleep(about: .seconds(1))
+        }
         for poll in polls.values { poll.cancel() }
         for poll in polls.values { await poll.value }
     }
 
-    private func poll(_ site: UUID) async {
+    private func follow(_ site: UUID) async {
         let clearance = ClearanceFile(runtime: runtime)
-        repeat {
+        for await _ in ticks(every: Self.interval, startsNow: true, clock: clock) {
             // The other nodes are asked in parallel, because a failed node and a failed link both take seconds to time out.
             async let copied: Void = clearance.copyFromPeers()
             do {
                 try await SiteConnector(environment: environment).withChannel(to: site, service: .ownership, target: .anyNode) { channel in
                     var known: OwnershipReport?
                     var asked: Set<VMIdentity>?
-                    repeat {
+                    for await _ in ticks(every: Self.interval, startsNow: true, clock: clock) {
                         let state = await registry.state ?? ClusterState()
                         let inquiry = OwnershipReport.inquiry(of: state, for: site)
                         let request = Message(inquiry: inquiry == asked ? nil : inquiry)
                         let report = try await exchange(request, on: channel, previous: known, within: Self.timeout)
                         (known, asked) = (report, inquiry)
                         if peers.isCoordinator, gate.mayStart { await propose(SiteConflict.updates(from: report, of: site, in: state)) }
-                    } while await clock.sleep(about: Self.interval)
+                    }
                 }
             } catch { recordFailure(of: site, reason: "\(error)") }
             await copied
-        } while await clock.sleep(about: Self.interval)
+        }
         contacts.forget(site)
     }
 
@@ -147,7 +147,7 @@ struct ClaimExchange: SitePart {
     func serve(_ channel: SiteChannel) async throws {
         var sent: OwnershipReport?
         var inquiry: Set<VMIdentity>?
-        repeat {
+        for await _ in ticks(every: Self.interval / 2, startsNow: true, isExact: true, clock: clock) {
             let request = try await channel.receive(Message.self, within: .seconds(30))
             inquiry = request.inquiry ?? inquiry
             if let report = request.report { try await accept(report, of: channel.site.id) }
@@ -160,7 +160,7 @@ struct ClaimExchange: SitePart {
             try await channel.send(Message(report: report == sent ? nil : report))
             sent = report
             if request.isLast == true { return }
-        } while await clock.sleep(for: Self.interval / 2)
+        }
     }
 
     /// Records a failover, and waits until its guests have stopped at this site.
@@ -171,8 +171,8 @@ struct ClaimExchange: SitePart {
         guard let state = await registry.state else { return }
         let lost = state.machines.filter { $0.value.replication?.site == site && gate.isSuperseded($0.value) }
         for name in lost.keys { try await OwnershipEnforcer(runtime: runtime).followClaim(to: name) }
-        while await machineStatuses().contains(where: { lost[$0.machine.name] != nil && $0.processID != nil }) {
-            guard clock.now < deadline, await clock.sleep(for: .milliseconds(200)) else { return }
+        await poll(within: deadline - clock.now, every: .milliseconds(200), clock: clock) {
+            await !machineStatuses().contains { lost[$0.machine.name] != nil && $0.processID != nil }
         }
     }
 }

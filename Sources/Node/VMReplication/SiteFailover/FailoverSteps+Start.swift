@@ -25,14 +25,14 @@ extension FailoverSteps {
             }
             try await boot(vm, entry)
         }
-        let deadline = clock.now + .seconds(30)
-        while true {
+        var note: String?
+        let result = try await poll(within: .seconds(30), every: .milliseconds(200), clock: clock) { () -> SiteFailoverResult? in
             let status = try await service.machine(name)
-            if status.state == .running || status.isPausedByUser == true { return SiteFailoverResult(vm: name, node: status.owner) }
-            guard clock.now < deadline, await clock.sleep(for: .milliseconds(200)) else {
-                throw error(.timeout, status.note ?? "\(name) did not start within 30 s.")
-            }
+            note = status.note
+            return status.state == .running || status.isPausedByUser == true ? SiteFailoverResult(vm: name, node: status.owner) : nil
         }
+        guard let result else { throw error(.timeout, note ?? "\(name) did not start within 30 s.") }
+        return result
     }
 
     /// A host-only network needs a single possible owner, and a replica does not inherit that of its primary.

@@ -20,15 +20,12 @@ extension SiteFailover {
 
     /// Removes the copies of a rehearsal that has ended. Returns false if the leader has to try again.
     func removeRehearsalCopies(in state: ClusterState) async -> Bool {
-        let problem: String? = await withTaskGroup(of: String?.self) { group in
-            group.addTask {
-                do { return try await removeCopies(state.rehearsalCopies).compactMap(\.problem).first } catch { return "\(error)" }
-            }
+        let problem: String?
+        do {
             // A node that stops responding must not delay a failover for hours.
-            group.addTask { await clock.sleep(for: .seconds(120)) ? "The removal timed out." : "The removal was canceled." }
-            defer { group.cancelAll() }
-            return await group.next().flatMap(\.self)
-        }
+            let results = try await withTimeout(.seconds(120), clock: clock) { try await removeCopies(state.rehearsalCopies) }
+            problem = results.map { $0.compactMap(\.problem).first } ?? "The removal timed out."
+        } catch { problem = "\(error)" }
         if let problem { logger.warning("failed to remove the copies of a rehearsal, will retry", metadata: ["error": "\(problem)"]) }
         return problem == nil
     }

@@ -15,7 +15,8 @@ extension SiteFailover {
         pending.removeAll { $0.machine.definition.isTemplate == true }
         var waits: [VMName: DependencyWait] = [:]
         var outcomes: [VMName: SiteFailoverResult] = [:]
-        while !pending.isEmpty {
+        /// Starts the VMs that wait for nothing any more, and returns whether there were any.
+        func startDueVMs() async -> Bool {
             let current = await registry.state ?? state
             let unstarted = Set(pending.map(\.name))
             let candidates = pending.filter { unstarted.isDisjoint(with: $0.policy?.startAfter ?? []) }
@@ -38,7 +39,12 @@ extension SiteFailover {
             let started = await perform(.start, on: due) { $0.node = nodes[$1.name] }
             for (entry, outcome) in zip(due, started) { outcomes[entry.name] = outcome }
             pending.removeAll { outcomes[$0.name] != nil }
-            if due.isEmpty, await !clock.sleep(for: .milliseconds(500)) { throw translate(CancellationError(), while: "Starting the VMs") }
+            return !due.isEmpty
+        }
+        while !pending.isEmpty {
+            guard await poll(within: nil, every: .milliseconds(500), clock: clock, until: startDueVMs) else {
+                throw translate(CancellationError(), while: "Starting the VMs")
+            }
         }
         return results.map { result in
             var result = result

@@ -3,6 +3,7 @@ import ClusterModel
 import ClusterRules
 import Executors
 import Foundation
+import Membership
 import NodeClient
 import NodeContext
 import VMRuntime
@@ -197,11 +198,9 @@ struct SiteFailover: SitePart {
 
     /// Waits until this node has the log entries that the owners of VMs have written. Later steps report a VM that is still behind.
     func currentState(with results: [SiteFailoverResult], in role: ReplicationRole) async throws(APIError) -> ClusterState {
-        let deadline = clock.now + .seconds(5)
-        while true {
-            let state = try await currentState()
-            let isBehind = results.contains { $0.problem == nil && state.machines[$0.vm]?.replication?.role != role }
-            guard isBehind, clock.now < deadline, await clock.sleep(for: .milliseconds(20)) else { return state }
+        await registry.waitForState(within: .seconds(5), clock: clock) { state in
+            results.allSatisfy { $0.problem != nil || state.machines[$0.vm]?.replication?.role == role }
         }
+        return try await currentState()
     }
 }

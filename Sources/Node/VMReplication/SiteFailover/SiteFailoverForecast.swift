@@ -44,7 +44,7 @@ struct SiteFailoverForecast: SitePart {
 
     /// Reads the free space in the background while this site has replicas, so that a forecast never waits for the storage.
     func monitorVolumes() async {
-        while await clock.sleep(about: .seconds(2)) {
+        for await _ in ticks(every: .seconds(2), clock: clock) {
             guard await registry.state?.machines.values.contains(where: \.isStandby) == true else { continue }
             await runtime.state.freeVolumeBytes.renew(after: Self.lifetime) { _ in await freeVolumeBytes() }
         }

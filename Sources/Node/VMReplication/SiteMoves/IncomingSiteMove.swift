@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Executors
 import Foundation
 import MigrationRules
 import NodeContext
@@ -19,7 +20,8 @@ struct IncomingSiteMove: SitePart {
     /// Executes the source's requests. ``SiteMoveCompletion`` takes over if the connection fails.
     func run(_ vm: isolated some SiteHandle, _ offer: SiteMoveOffer, over channel: SiteChannel) async throws {
         // An earlier attempt ends when its connection has timed out.
-        for _ in 0..<300 where vm.siteMove.stage != nil || vm.siteMove.isRecovering { try await Task.sleep(for: .milliseconds(100)) }
+        await vm.changes.wait(within: .seconds(30)) { vm.siteMove.stage == nil && !vm.siteMove.isRecovering }
+        try Task.checkCancellation()
         guard vm.siteMove.stage == nil, !vm.siteMove.isRecovering, vm.stored.siteMove?.isIncoming != false else {
             throw vm.error(.refused, "The replica of \(vm.name) is busy with an earlier move. Try again in a moment.")
         }
@@ -106,11 +108,14 @@ struct IncomingSiteMove: SitePart {
     }
 
     private func waitForMemory(_ vm: isolated some VMHandle) async throws {
-        let deadline = ContinuousClock.now + .seconds(10)
-        while let local = vm.local, !local.process.hasEnded, ContinuousClock.now < deadline {
-            if try await local.arrival() == .received { return }
-            try await Task.sleep(for: .milliseconds(2))
-        }
+        let isLoaded = try await poll(
+            within: .seconds(10), every: .milliseconds(2),
+            for: { () -> Bool? in
+                guard let local = vm.local, !local.process.hasEnded else { return false }
+                return try await local.arrival() == .received ? true : nil
+            })
+        guard isLoaded != true else { return }
+        try Task.checkCancellation()
         throw vm.error(.failed, "QEMU at the destination did not load the memory of \(vm.name). \(vm.local?.process.lastWords() ?? "")")
     }
 

@@ -27,7 +27,8 @@ struct OutgoingSiteMove: SitePart {
     /// Checks the request, and starts the move in the background.
     static func start(_ vm: isolated some SiteHandle, _ request: SiteMoveRequest, in runtime: SiteRuntime) async throws -> MigrationStatus {
         // A VM that has just arrived is busy until its source has become the replica.
-        for _ in 0..<50 where vm.siteMove.stage != nil && vm.stored.siteMove == nil { try await Task.sleep(for: .milliseconds(100)) }
+        await vm.changes.wait(within: .seconds(5)) { vm.siteMove.stage == nil || vm.stored.siteMove != nil }
+        try Task.checkCancellation()
         let checked = try await SiteMovePreflight.check(vm, request)
         guard checked.refusals.isEmpty else { throw vm.error(.refused, checked.refusals.joined(separator: "\n")) }
         return try await vm.withOperationLock(for: .moveToSite) { () async throws(APIError) in
@@ -65,7 +66,9 @@ struct OutgoingSiteMove: SitePart {
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     group.addTask { try await transfer(over: channel) }
                     group.addTask { try await supervise() }
-                    group.addTask { while await pause(for: .seconds(2)) { try await channel.send(SiteMoveMessage.keepAlive) } }
+                    group.addTask {
+                        for await _ in ticks(every: .seconds(2), isExact: true) { try await channel.send(SiteMoveMessage.keepAlive) }
+                    }
                     defer { group.cancelAll() }
                     try await group.next()
                 }
@@ -115,7 +118,7 @@ struct OutgoingSiteMove: SitePart {
 
     /// Reports the progress of the disks, and throws when the move must be abandoned.
     private func supervise() async throws {
-        while await pause(for: .milliseconds(200)) {
+        for await _ in ticks(every: .milliseconds(200)) {
             let isCurrent = await vm.logEntry?.replication?.move == move.id
             let state = control.state
             if state.isCommitted { continue }
@@ -212,13 +215,9 @@ struct OutgoingSiteMove: SitePart {
 
     /// Runs cycles while the memory is copied, so that little is left when the guest stops.
     private func keepUp(_ cycles: ReplicationCycles) async throws {
-        var next = ContinuousClock.now + .seconds(1)
-        while control.state.stoppedAt == nil {
-            if next <= .now {
-                try await run(cycles)
-                next = .now + .seconds(1)
-            }
-            try await Task.sleep(for: .milliseconds(5))
+        while await !control.changes.wait(within: .seconds(1), until: { control.state.stoppedAt != nil }) {
+            try Task.checkCancellation()
+            try await run(cycles)
         }
     }
 

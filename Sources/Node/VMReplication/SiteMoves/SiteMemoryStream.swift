@@ -1,5 +1,6 @@
 import ByteStreams
 import ClusterAPI
+import Executors
 import Foundation
 import QEMU
 import SiteLink
@@ -24,17 +25,14 @@ enum SiteMemoryStream {
             unlink(path)
         }
         try await connect("unix:" + path)
-        let deadline = ContinuousClock.now + .seconds(30)
-        while ContinuousClock.now < deadline {
+        let timeout = APIError(.timeout, "QEMU did not open the memory stream within 30 s.")
+        return try await poll(within: .seconds(30), every: .milliseconds(5), else: timeout) { () -> ByteStream? in
             let connection = Glibc.accept(listener, nil, nil)
-            if connection >= 0 {
-                // A child process that inherited the socket would hide its end from QEMU.
-                _ = fcntl(connection, F_SETFD, FD_CLOEXEC)
-                return try await ByteStream.adopt(connection)
-            }
-            try await Task.sleep(for: .milliseconds(5))
+            guard connection >= 0 else { return nil }
+            // A child process that inherited the socket would hide its end from QEMU.
+            _ = fcntl(connection, F_SETFD, FD_CLOEXEC)
+            return try await ByteStream.adopt(connection)
         }
-        throw APIError(.timeout, "QEMU did not open the memory stream within 30 s.")
     }
 
     /// Copies bytes until QEMU or the other site closes the connection.

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import MigrationRules
 import QEMU
@@ -31,16 +32,10 @@ struct SiteMemoryTransfer: Sendable {
         control.update { ($0.progress.phase, $0.progress.note) = (.transferring, nil) }
         await local.set(.migrating)
         let socket = try await SiteMemoryStream.accept(from: local.process) { try await transfer.start(by: $0) }
-        return try await withThrowingTaskGroup(of: Value?.self) { group in
-            group.addTask { try await body() }
-            group.addTask {
-                // The stream also ends after the device state. QEMU then reports whether it was complete.
-                do { try await SiteMemoryStream.relay(socket, channel) } catch  where control.state.progress.phase == .deviceState {}
-                return nil
-            }
-            defer { group.cancelAll() }
-            for try await case let value? in group { return value }
-            throw CancellationError()
+        return try await race(body) {
+            // The stream also ends after the device state. QEMU then reports whether it was complete.
+            do { try await SiteMemoryStream.relay(socket, channel) } catch  where control.state.progress.phase == .deviceState {}
+            return nil
         }
     }
 
@@ -50,9 +45,9 @@ struct SiteMemoryTransfer: Sendable {
         let began = ContinuousClock.now
         var (progressAt, nextSample) = (began, began)
         var progressBytes: UInt64 = 0
-        while try await status() != .preSwitchover {
-            try await Task.sleep(for: .milliseconds(20))
-            guard nextSample <= .now, let statistics = await transfer.statistics() else { continue }
+        let hasStopped = try await poll(within: nil, every: .milliseconds(20)) {
+            guard try await status() != .preSwitchover else { return true }
+            guard nextSample <= .now, let statistics = await transfer.statistics() else { return false }
             nextSample = .now + .milliseconds(100)
             if statistics.progressBytes > progressBytes { (progressAt, progressBytes) = (.now, statistics.progressBytes) }
             guard progressAt.duration(to: .now) < stallLimit else { throw stalled }
@@ -68,7 +63,9 @@ struct SiteMemoryTransfer: Sendable {
                 )
             case nil: break
             }
+            return false
         }
+        guard hasStopped else { throw CancellationError() }
         control.update { ($0.progress.phase, $0.stoppedAt, $0.deadline) = (.preSwitchover, .now, .now + SiteMoveRules.finalCycleTimeout) }
         try await local.requireSavableDevices()
     }
@@ -78,11 +75,7 @@ struct SiteMemoryTransfer: Sendable {
         control.update { $0.progress.phase = .deviceState }
         try await transfer.continueSwitchover()
         let timeout = stallLimit + .milliseconds(4 * control.order.maxBlackoutMilliseconds)
-        let deadline = ContinuousClock.now + timeout
-        while try await status(within: timeout) != .completed {
-            guard ContinuousClock.now < deadline else { throw stalled }
-            try await Task.sleep(for: .milliseconds(5))
-        }
+        try await poll(within: timeout, every: .milliseconds(5), else: stalled) { try await status(within: timeout) == .completed }
         if let statistics = await transfer.statistics() { report(statistics, bytesPerSecond: 0) }
     }
 

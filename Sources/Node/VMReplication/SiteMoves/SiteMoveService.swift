@@ -2,6 +2,7 @@ import ByteStreams
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Executors
 import Foundation
 import MigrationRules
 import NodeClient
@@ -71,14 +72,13 @@ struct SiteMoveService: SitePart, OwnerRouting {
     /// Waits briefly, because the replica may have been assigned to this node a moment ago.
     private func replica(_ id: UUID, of site: PeerSite) async throws -> any SiteHandle {
         try await requireGrant(of: site)
-        for _ in 0..<100 {
+        let missing = error(.notFound, "The destination node \(node) does not have the replica. Try again.")
+        return try await poll(within: .seconds(5), every: .milliseconds(50), else: missing) { () -> (any SiteHandle)? in
             guard let entry = try await currentState().machine(withID: id), entry.replication?.site == site.id,
                 entry.replication?.role == .replica
-            else { break }
-            if let vm = tools.handle(of: entry.name) { return vm }
-            try await Task.sleep(for: .milliseconds(50))
+            else { throw missing }
+            return tools.handle(of: entry.name)
         }
-        throw error(.notFound, "The destination node \(node) does not have the replica. Try again.")
     }
 
     private func check(

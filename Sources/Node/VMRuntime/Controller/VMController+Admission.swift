@@ -86,8 +86,7 @@ extension VMController {
     func cancelMigration(for operation: VMOperation, within timeout: Duration) async {
         guard localConditions.contains(where: { operation.admission(during: $0) == .cancel }) else { return }
         do { _ = try await requestCancellation() } catch { return log("cannot cancel a migration", error, .debug) }
-        let deadline = ContinuousClock.now + timeout
-        while isMigrating, ContinuousClock.now < deadline, await pause(for: .milliseconds(20)) {}
+        await changes.wait(within: timeout) { !isMigrating }
     }
 
     /// Cancels the work that a drain or a shutdown does not wait for.

@@ -28,16 +28,16 @@ extension VMController {
     /// Why a QEMU ended the connections to it. What becomes of a machine is known here a moment later.
     private func ending(of local: LocalMachine) async -> ChannelEnding {
         guard await local.process.hasEnded(within: .seconds(2)) else { return .failed("QEMU closed the connection.") }
-        let end = ContinuousClock.now + .seconds(5)
-        while ContinuousClock.now < end {
-            if isForgotten { return .moved }
-            if let owner = record?.owner, owner != node { return .moved }
-            if self.local !== local, queue.lock.isFree, !isMigrating {
+        var ending: ChannelEnding?
+        await changes.wait(within: .seconds(5)) {
+            if isForgotten || record.map({ $0.owner != node }) == true {
+                ending = .moved
+            } else if self.local !== local, queue.lock.isFree, !isMigrating {
                 let isAtRest = !stored.shouldRun || stored.awaitsNode == true
-                return isAtRest ? .stopped : .failed(rest.note ?? "QEMU exited and was restarted.")
+                ending = isAtRest ? .stopped : .failed(rest.note ?? "QEMU exited and was restarted.")
             }
-            guard await pause(for: .milliseconds(50)) else { break }
+            return ending != nil
         }
-        return .failed("QEMU exited.")
+        return ending ?? .failed("QEMU exited.")
     }
 }

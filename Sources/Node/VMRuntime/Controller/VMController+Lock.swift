@@ -8,8 +8,8 @@ import NodeContext
 /// The ``OperationLock`` of a VM, and the tasks that wait for it.
 struct LockQueue {
     var lock = OperationLock()
-    /// Told true when their turn begins, and false when they have waited long enough.
-    var waiting: [OperationLock.Turn.ID: CheckedContinuation<Bool, Never>] = [:]
+    /// Each function wakes the task whose turn has begun.
+    var waiting: [OperationLock.Turn.ID: @Sendable (()) -> Void] = [:]
     /// Whoever copies the machine, and has to wait until the node has looked after it.
     var copier: CheckedContinuation<Void, Never>?
     var copies: [OperationLock.Turn.ID: RunningCopy] = [:]
@@ -109,22 +109,14 @@ extension VMController {
 
     /// - Returns: Whether the turn has begun.
     private func waits(_ turn: OperationLock.Turn, within patience: Duration) async -> Bool {
-        let timer = Task { if await pause(for: patience) { self.giveUp(turn) } }
-        defer { timer.cancel() }
-        return await withTaskCancellationHandler {
-            await withCheckedContinuation {
-                queue.waiting[turn.id] = $0
-                advanceQueue()
-            }
-        } onCancel: {
-            Task { await self.giveUp(turn) }
+        let _: Void? = await firstResult(within: patience) { wake in
+            queue.waiting[turn.id] = wake
+            advanceQueue()
         }
-    }
-
-    private func giveUp(_ turn: OperationLock.Turn) {
-        guard let waiter = queue.waiting.removeValue(forKey: turn.id) else { return }
+        // The turn can also begin between the timeout and this line.
+        guard queue.waiting.removeValue(forKey: turn.id) != nil else { return true }
         queue.lock.giveUp(turn)
-        waiter.resume(returning: false)
+        return false
     }
 
     private func end(_ turn: OperationLock.Turn) {
@@ -142,7 +134,7 @@ extension VMController {
     func wakeWaiters() {
         while let next = queue.lock.next() {
             queue.began[next.id] = clock.now
-            queue.waiting.removeValue(forKey: next.id)?.resume(returning: true)
+            queue.waiting.removeValue(forKey: next.id)?(())
         }
         queue.copier?.resume()
         queue.copier = nil

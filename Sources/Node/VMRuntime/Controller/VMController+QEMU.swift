@@ -104,7 +104,7 @@ extension VMController {
     func adopt() async {
         // For the same reason, a second caller waits for the attempt in progress, which has a timeout.
         if let attempt = adoption {
-            while adoption == attempt, local == nil, await pause(for: .milliseconds(10)) {}
+            await changes.wait(within: nil) { adoption != attempt || local != nil }
             return
         }
         guard local == nil, !isLaunching, let process = unreachableProcess else { return }

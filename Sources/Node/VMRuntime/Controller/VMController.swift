@@ -16,30 +16,34 @@ import VMProcess
 /// ``OperationLock`` serializes all operations on the VM. Controllers do not wait for each other.
 actor VMController: ManagedVM {
     nonisolated let tools: MachineTools
-    var notes: Notes
+    nonisolated let changes = Broadcast()
+    var notes: Notes { didSet { changes.signal() } }
     /// Who may run it, as read last; that is asked again before anything depends on it.
-    var record: OwnershipRecord?
+    var record: OwnershipRecord? { didSet { changes.signal() } }
     /// The QEMU of it that is here.
     var local: LocalMachine? {
-        // A bulk copy belongs to one QEMU.
-        didSet { if local !== oldValue { cancelCopy(because: "its QEMU process has ended") } }
+        didSet {
+            // A bulk copy belongs to one QEMU.
+            if local !== oldValue { cancelCopy(because: "its QEMU process has ended") }
+            changes.signal()
+        }
     }
     /// Whether a new QEMU process is being started and is not in ``local`` yet.
     var isLaunching = false
     /// Identifies the running attempt to connect to a QEMU of an earlier node service.
-    var adoption: UUID?
+    var adoption: UUID? { didSet { changes.signal() } }
     var rest = Rest()
     var attempts = StartAttempts()
     /// Set from the first attempt of an automatic start until the VM is launched or stopped.
     var dependencyWait: DependencyWait?
-    var queue = LockQueue()
+    var queue = LockQueue() { didSet { changes.signal() } }
     var quorum = QuorumNotes()
     var since = Since()
     /// The migration that takes it away, until its last frames were forwarded.
-    var departure: SourceRunner?
+    var departure: SourceRunner? { didSet { changes.signal() } }
     /// The migration that brings it here, or brought it a moment ago.
     var arrival: IncomingMachine?
-    var siteMove = SiteMoveActivity()
+    var siteMove = SiteMoveActivity() { didSet { changes.signal() } }
     var copies = DiskCopies()
 
     /// What the node remembers of it, also over restarts of its service.
@@ -177,6 +181,7 @@ actor VMController: ManagedVM {
         try update { $0.machine.definition.name = new }
         _ = roster.add(self, as: new)
         roster.remove(self, named: old)
+        changes.signal()
         try tools.store.remove(old)
     }
 
@@ -184,6 +189,7 @@ actor VMController: ManagedVM {
     func forget() async throws {
         try tools.store.remove(name)
         roster.remove(self, named: name)
+        changes.signal()
         await arrival?.close()
     }
 

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Logging
 import MachineRules
@@ -150,15 +151,15 @@ extension MigrationHandle {
 
     private func arrivedCopy() async throws -> ReceivedCopy {
         guard let local else { return .none }
-        let end = ContinuousClock.now + .seconds(5)
-        while true {
-            if local.process.hasEnded { return .none }
+        let copy = try await poll(within: .seconds(5), every: .milliseconds(1)) { () -> ReceivedCopy? in
+            if local.process.hasEnded { return ReceivedCopy.none }
             let copy = try await local.arrival()
             // The guest has run here and was paused afterwards.
             if copy == .received, stored.incoming == nil { return .running }
-            guard copy == .receiving, ContinuousClock.now < end else { return copy }
-            try await Task.sleep(for: .milliseconds(1))
+            return copy == .receiving ? nil : copy
         }
+        if copy == nil { try Task.checkCancellation() }
+        return copy ?? .receiving
     }
 
     private func mustWrite(_ record: OwnershipRecord) async throws {

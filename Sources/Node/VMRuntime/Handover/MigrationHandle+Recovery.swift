@@ -62,17 +62,15 @@ extension MigrationHandle {
     /// Whether the destination runs the guest. After a short outage of this node, it may still be waiting for the resume request.
     private func hasResumed(_ migration: UUID, on destination: NodeName) async -> Bool {
         guard let peer = peers.client(of: destination, waiting: .seconds(5)) else { return false }
-        let deadline = ContinuousClock.now + ResumeRequestWait.timeout * 2
-        repeat {
-            do {
-                let phase = try await peer.incomingState(migration).phase
-                if phase != .received { return phase == .running }
-            } catch {
-                log("failed to read the outcome of a migration from its destination", error, .info)
-                return false
-            }
-        } while await pause(for: .milliseconds(250)) && ContinuousClock.now < deadline
-        return false
+        do {
+            return try await poll(within: ResumeRequestWait.timeout * 2, every: .milliseconds(250)) { () -> IncomingState? in
+                let state = try await peer.incomingState(migration)
+                return state.phase == .received ? nil : state
+            }?.phase == .running
+        } catch {
+            log("failed to read the outcome of a migration from its destination", error, .info)
+            return false
+        }
     }
 
     /// Adds a migration to the history whose runner could not do so.

@@ -4,6 +4,7 @@ import Executors
 import Foundation
 import Logging
 import MachineRules
+import Membership
 import MigrationRules
 import NodeClient
 import NodeContext
@@ -18,15 +19,19 @@ extension MigrationHandle {
     func migrate(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
         try MigrationPreflight.checkLimits(self, of: order)
         // Who was told that a migration is over may order the next one at once, while this node still tidies up after it.
-        let end = ContinuousClock.now + Self.patience
-        while let last = departure, await last.record != nil, ContinuousClock.now < end {
-            do { try await Task.sleep(for: .milliseconds(5)) } catch { throw translate(error, while: "Migrating \(name)") }
-        }
+        try await waitForChange(while: "Migrating \(name)") { await departure?.record == nil }
         let isDrained = await registry.state?.node(named: node)?.service == .draining
         let operation: VMOperation = hasDiskErrors ? .rescue : isDrained ? .drain : .migrate
         // A second order at the same moment waits until this one is a migration under way, and is refused for that.
         return try await withOperationLock(for: operation) { () async throws(APIError) in
             try await begin(MigrationPreflight.withSafeKind(self, order))
+        }
+    }
+
+    /// Waits for a condition for as long as a request waits for the lock. Only a cancellation is an error.
+    private func waitForChange(while doing: String, until condition: nonisolated(nonsending) () async -> Bool) async throws(APIError) {
+        if await !changes.wait(within: Self.patience, until: condition), Task.isCancelled {
+            throw translate(CancellationError(), while: doing)
         }
     }
 
@@ -125,15 +130,10 @@ extension MigrationHandle {
 
     /// Stops early if the destination is lost: the VM may fail over to this node, and must not wait for frames that nobody receives.
     private func forwardLateFrames(of runner: SourceRunner) async {
-        await withTaskGroup(of: Void.self) { [registry] group in
-            group.addTask { await runner.forwardLateFrames() }
-            group.addTask {
-                while await registry.state?.node(named: runner.order.destination)?.presence ?? .up == .up,
-                    await pause(for: .milliseconds(100))
-                {}
-            }
-            await group.next()
-            group.cancelAll()
+        await race {
+            await runner.forwardLateFrames()
+        } against: { [registry] () async -> Void? in
+            await registry.waitForState(within: nil) { $0.node(named: runner.order.destination)?.presence ?? .up != .up }.map { _ in }
         }
     }
 
@@ -149,12 +149,7 @@ extension MigrationHandle {
 
     func cancelMigration() async throws(APIError) -> MigrationStatus {
         // The order that is to be cancelled may be on its way to becoming a migration.
-        let end = ContinuousClock.now + Self.patience
-        while currentOperation?.beginsMigration == true, ContinuousClock.now < end {
-            do { try await Task.sleep(for: .milliseconds(5)) } catch {
-                throw translate(error, while: "Canceling the migration of \(name)")
-            }
-        }
+        try await waitForChange(while: "Canceling the migration of \(name)") { currentOperation?.beginsMigration != true }
         return try await requestCancellation()
     }
 

@@ -71,13 +71,10 @@ enum OfflineMove {
     private static func awaitPendingWrites(_ vm: isolated some VMHandle, of machine: VirtualMachine, volumes: VolumeAccess) async throws {
         // This interrupts replication, which reads the disks without the lock.
         vm.copies.revision += 1
-        let deadline = ContinuousClock.now + .seconds(10)
-        while await !volumes.quiesce(machine.namedExtents.map(\.extent)) {
-            guard ContinuousClock.now < deadline, await pause(for: .milliseconds(100)) else {
-                throw vm.error(
-                    .busy,
-                    "\(vm.name) was not moved, because \(vm.node) may still be writing to its disks. Check the storage and try again.")
-            }
+        let extents = machine.namedExtents.map(\.extent)
+        guard await poll(within: .seconds(10), every: .milliseconds(100), until: { await volumes.quiesce(extents) }) else {
+            throw vm.error(
+                .busy, "\(vm.name) was not moved, because \(vm.node) may still be writing to its disks. Check the storage and try again.")
         }
     }
 }

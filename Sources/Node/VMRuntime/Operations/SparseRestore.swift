@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import DiskImages
+import Executors
 import Foundation
 import NBDClient
 import QEMU
@@ -47,7 +48,14 @@ struct SparseRestore {
         let (socket, user, limit) = (local.exportSocket, local.process.user.userID, disk.readTimeout + .seconds(60))
         let calls = FileCalls(about: socket)
         var remaining = disk.dataRanges[...]
-        while !remaining.isEmpty {
+        guard !remaining.isEmpty else { return }
+        var isRetry = false
+        let isComplete = try await poll(within: nil, every: .seconds(10)) {
+            if isRetry {
+                // Without the socket, another operation has revoked the export.
+                guard access(socket, F_OK) == 0 else { throw CancellationError() }
+                LiveRestore.noteRestoring(vm, LocalMachine.restoreFailure)
+            }
             let export = try await calls.run(within: .seconds(60)) {
                 try NBDPrefetcher(path: socket, export: name, user: user, timeoutSeconds: Int(limit.components.seconds))
             }
@@ -58,12 +66,9 @@ struct SparseRestore {
                     remaining = remaining.dropFirst(batch.count)
                     vm.copies.restoring.sparse.copiedBytes += UInt64(batch.reduce(0) { $0 + $1.count })
                 }
-            } catch is NBDReaderError {
-                try await Task.sleep(for: .seconds(10))
-                // Without the socket, another operation has revoked the export.
-                guard access(socket, F_OK) == 0 else { throw CancellationError() }
-                LiveRestore.noteRestoring(vm, LocalMachine.restoreFailure)
-            }
+            } catch is NBDReaderError { isRetry = true }
+            return remaining.isEmpty
         }
+        guard isComplete else { throw CancellationError() }
     }
 }

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Executors
 import Logging
 import MachineRules
 import Membership
@@ -25,6 +26,8 @@ package protocol VMHandle: Actor, MachinePart {
     var status: VMStatus { get async }
     var isMigrating: Bool { get }
     var copies: DiskCopies { get set }
+    /// Signaled after a change of ``stored``, ``local``, ``record``, the lock, a migration or a site move, and when the VM leaves this node.
+    nonisolated var changes: Broadcast { get }
 
     /// Why the admission rule would refuse an operation that had the lock now; nil if it would not.
     func obstacle(to operation: VMOperation) async -> String?

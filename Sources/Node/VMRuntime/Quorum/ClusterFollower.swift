@@ -63,7 +63,7 @@ actor ClusterFollower: MachinePart {
             group.addTask { await self.careForever() }
             if registry.needsQuorum {
                 // What the engine does not tell is seen once a second.
-                group.addTask { repeat { self.gate.changes.put(()) } while await pause(about: .seconds(1)) }
+                group.addTask { for await _ in ticks(every: .seconds(1), startsNow: true) { self.gate.changes.put(()) } }
                 group.addTask { await self.followQuorum() }
                 group.addTask { await self.followEpochs() }
                 group.addTask { for await _ in self.gate.ownerChanges { await self.startAssignedVMs() } }
@@ -171,22 +171,14 @@ actor ClusterFollower: MachinePart {
         }
         let names = due.filter(\.value).keys
         guard !names.isEmpty else { return }
-        let done = Inbox<Bool>()
+        let done = Inbox<Void>()
         for controller in names.compactMap({ roster[$0] }) {
             looks.addTask {
                 await controller.reconcile()
-                done.put(true)
+                done.put(())
             }
         }
-        await withDiscardingTaskGroup { timer in
-            timer.addTask { if await pause(for: .seconds(2)) { done.put(false) } }
-            defer { timer.cancelAll() }
-            var left = names.count
-            for await isLook in done {
-                left -= 1
-                if !isLook || left == 0 { return }
-            }
-        }
+        _ = await withTimeout(.seconds(2)) { [count = names.count] in for await _ in done.prefix(count) {} }
     }
 
     /// Looks after a machine that the log gives to this node and of which the node knows nothing: its store was lost, or another node had it.
@@ -249,7 +241,7 @@ actor ClusterFollower: MachinePart {
     /// Each machine is looked at by itself: one whose QEMU does not answer holds up no other.
     private func careForever() async {
         await withDiscardingTaskGroup { looks in
-            repeat { await reconcileDueVMs(in: &looks) } while await pause(about: .milliseconds(500))
+            for await _ in ticks(every: .milliseconds(500), startsNow: true) { await reconcileDueVMs(in: &looks) }
         }
     }
 
@@ -288,9 +280,8 @@ actor ClusterFollower: MachinePart {
     private func registerAtVolumes(_ id: NodeID, isNewEpoch: Bool) async {
         guard let volumes else { return }
         // A node that comes back says so itself, a moment after the epoch opened. Until then it must not write.
-        let end = ContinuousClock.now + .seconds(2)
-        while isNewEpoch, ContinuousClock.now < end, await registry.state?.nodes[id]?.presence != .up {
-            guard await pause(for: .milliseconds(10)) else { return }
+        if isNewEpoch, await registry.waitForState(within: .seconds(2), where: { $0.nodes[id]?.presence == .up }) == nil, Task.isCancelled {
+            return
         }
         await noting("register with the volumes") {
             try await volumes.register(

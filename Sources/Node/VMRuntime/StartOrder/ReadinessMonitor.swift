@@ -26,12 +26,12 @@ package final class ReadinessMonitor: Sendable {
     /// Runs until it is canceled.
     func run(on node: some MachinePart) async {
         for await _ in demand {
-            while await poll(on: node), await node.clock.sleep(for: .seconds(1)) {}
+            await poll(within: nil, every: .seconds(1), clock: node.clock) { await !runRound(on: node) }
         }
     }
 
     /// - Returns: Whether any VM is waiting.
-    private func poll(on node: some MachinePart) async -> Bool {
+    private func runRound(on node: some MachinePart) async -> Bool {
         let began = node.clock.now
         let waiting = await node.roster.askActive { await $0.awaitsDependencies }.filter(\.value).keys
         guard !waiting.isEmpty, let state = await node.registry.state else { return false }
