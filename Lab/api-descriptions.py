@@ -16,8 +16,8 @@ ROOT = Path(__file__).resolve().parent.parent
 MODULES = ["Sources/Rules/ClusterModel", "Sources/Rules/Validation", "Sources/API/ClusterAPI"]
 OUTPUT = "Sources/API/ClusterAPI/Schemas/FieldDescriptions+Generated.swift"
 EXEMPTIONS = "Lab/undescribed-fields.txt"
-# The `notes` of these types supply their descriptions.
-DEFINITION_TYPES = {"VMDefinition", "CloudInit", "VMDisk", "VMInterface", "CDROMDrive"}
+# The table of VM settings describes the fields of these types.
+DEFINITION_TYPES = {"VMDefinition", "CloudInit", "VMDisk", "VMInterface"}
 
 MODIFIERS = r"(?:(?:public|package|internal|fileprivate|private|final|indirect)(?:\(set\))? )*"
 TYPE = re.compile(MODIFIERS + r"(?:struct|class|enum|actor|protocol|extension) ([\w.]+)([^{]*)")

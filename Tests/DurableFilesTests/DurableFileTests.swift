@@ -53,6 +53,14 @@ final class DurableFileTests {
         #expect(!FileManager.default.fileExists(atPath: taken + ".new"))
     }
 
+    @Test("The space of a file system is consistent, and a missing path is an error")
+    func space() throws {
+        let space = try FileSystemSpace(at: folder)
+        #expect(space.totalBytes > 0 && space.availableBytes <= space.freeBytes && space.freeBytes <= space.totalBytes && !space.isReadOnly)
+        let failure = #expect(throws: FileSystemSpace.Failure.self) { try FileSystemSpace(at: self.path) }
+        #expect(failure?.code == ENOENT)
+    }
+
     @Test("The folder of a name", arguments: [("/a/b", "/a"), ("/a", "/"), ("a", "."), ("a/b/c", "a/b")])
     func folders(path: String, folder: String) { #expect(DurableFile.folder(of: path) == folder) }
 }

@@ -149,6 +149,16 @@ struct EndpointTableTests {
         #expect(mentioned == Set(schemas.keys))
     }
 
+    @Test("A field is described by the first paragraph of its doc comment, unless a note overrides it")
+    func fieldDescriptions() {
+        func description(_ type: String, _ field: String) -> JSONValue? {
+            document["components"]?["schemas"]?[type]?["properties"]?[field]?["description"]
+        }
+        #expect(description("ClusterEvent", "sentence") == "The message.")
+        #expect(description("ClusterMemberLine", "isPresent") == "Whether the responding node sees this node.")
+        #expect(description("NodeShortage", "machines") == .text("Names of the VMs, at most \(NodeShortage.longestList)."))
+    }
+
     @Test("The console's types are what the description says")
     func consoleTypes() async throws {
         let script = Checkout.url("Web/types/api.js").path

@@ -41,6 +41,7 @@ extension FieldDescriptions {
         "BestNode": {"node": "The destination.", "reason": "Why this node ranks first."},
         "BitmapDelivery": {"offset": "The position of the chunk in the image.", "bytes": "A chunk of a qcow2 image, in Base64."},
         "BridgeFault": {"kind": "The state of the bridge.", "uplink": "The interface that has left the bridge. Absent for the other kinds."},
+        "CDROMDrive": {"image": "Image in the drive. Absent if the drive is empty."},
         "CancelImportRequest": {"force": "End the import even if the source host cannot be cleaned up."},
         "CapacityWarning": {"volume": "Volume label. Absent if the warning is about the memory that the hosts can commit to VMs.", "fullAt": "Estimated time when it is full, based on the growth of recent months."},
         "CapturedFrame": {"interface": "Name of the network adapter.", "bytes": "A virtio_net_hdr (10 bytes) and the Ethernet frame, in Base64."},

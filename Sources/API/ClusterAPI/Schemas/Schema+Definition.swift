@@ -14,9 +14,7 @@ extension VMInterface: Described {
     public static var notes: [String: Note] { Note.all(of: VMSettings.adapter, minimums: ["queues": 1]) }
 }
 extension CloudInit: Described { public static var notes: [String: Note] { Note.all(of: VMSettings.cloudInit) } }
-extension CDROMDrive: Described {
-    public static var notes: [String: Note] { ["image": "Image in the drive. Absent if the drive is empty."] }
-}
+extension CDROMDrive: Described {}
 
 extension VMSettingTable: Described, OfNoOtherMachine {}
 extension SettingInfo: Described {}

@@ -164,7 +164,7 @@ public struct VMDisk: Hashable, Sendable, Codable {
 
 /// A CD-ROM drive.
 public struct CDROMDrive: Hashable, Sendable, Codable {
-    /// What is in it, from the cluster's images; nil while it is empty.
+    /// Image in the drive. Absent if the drive is empty.
     public var image: ImageName?
     public init(image: ImageName?) { self.image = image }
     /// What ``VMDefinition/boot`` calls the drives.
