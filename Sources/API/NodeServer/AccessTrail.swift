@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Logging
 import Synchronization
 
@@ -11,16 +12,12 @@ final class AccessTrail: Sendable {
         var toldAt: ContinuousClock.Instant?
     }
     private let node: RouteTable
-    private let deadlines: RequestDeadlines
     private let refusals = Mutex(Refusals())
     /// Whoever guesses passwords must not drive everything else out of the history.
     private static let leastPause = Duration.seconds(600)
     private static let patience = Duration.seconds(3)
 
-    init(_ node: RouteTable, _ deadlines: RequestDeadlines) {
-        self.node = node
-        self.deadlines = deadlines
-    }
+    init(_ node: RouteTable) { self.node = node }
 
     func signedIn(_ user: UserName, from address: CallerAddress, _ logger: Logger) {
         logger.notice("signed in", metadata: Self.facts(user.rawValue, address))
@@ -73,7 +70,7 @@ final class AccessTrail: Sendable {
     private func note(_ sentence: String, _ severity: ClusterEvent.Severity, by user: String?, _ logger: Logger) async {
         let node = node
         do {
-            _ = try await deadlines.run(within: Self.patience) {
+            try await withTimeout(Self.patience) {
                 try await Requester.$name.withValue(user) {
                     try await node.call(Endpoints.noteEvent, body: NoteEventRequest(sentence: sentence, severity: severity))
                 }

@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import Logging
 import NIOCore
@@ -23,7 +24,7 @@ enum HostAddress {
     /// Waits without logging.
     static func awaitPresence(of address: String) async throws {
         try await cancelWhenGracefulShutdown {
-            while !isPresent(address) { try await Task.sleep(for: .seconds(1)) }
+            guard await poll(within: nil, every: .seconds(1), until: { isPresent(address) }) else { throw CancellationError() }
         }
     }
 

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Executors
 import Foundation
 import Hummingbird
 import HummingbirdCore
@@ -89,31 +90,24 @@ public struct NodeServer: Service {
         try cluster?.load()
         let opened = Opened(expecting: cluster == nil ? 1 : 2, report: onListening)
 
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask {
-                try await withThrowingTaskGroup(of: Void.self) { listeners in
-                    listeners.addTask { try await serveLocally(at: socket, opened) }
-                    if let cluster {
-                        listeners.addTask { try await serve(cluster, opened) }
-                        for address in Set(cluster.fallbackAddresses).subtracting([cluster.address]) {
-                            listeners.addTask { await serve(cluster, fallback: address) }
-                        }
+        try await race {
+            try await withThrowingTaskGroup(of: Void.self) { listeners in
+                listeners.addTask { try await serveLocally(at: socket, opened) }
+                if let cluster {
+                    listeners.addTask { try await serve(cluster, opened) }
+                    for address in Set(cluster.fallbackAddresses).subtracting([cluster.address]) {
+                        listeners.addTask { await serve(cluster, fallback: address) }
                     }
-                    // One that fails takes the other with it: half a node service would be mistaken for a whole one.
-                    for try await _ in listeners {}
                 }
-                // Requests whose clients follow a task get the same time to finish as open requests.
-                for job in jobs.running(.request) where !job.isForwarded { await job.wait() }
+                // One that fails takes the other with it: half a node service would be mistaken for a whole one.
+                for try await _ in listeners {}
             }
+            // Requests whose clients follow a task get the same time to finish as open requests.
+            for job in jobs.running(.request) where !job.isForwarded { await job.wait() }
+        } against: { () -> Void? in
             // Requests under way may finish, but not hold up the node service for ever. Cancelled when the listeners have ended.
-            group.addTask {
-                do {
-                    try await gracefulShutdown()
-                    try await Task.sleep(for: limits.shutdown)
-                } catch is CancellationError {}
-            }
-            defer { group.cancelAll() }
-            try await group.next()
+            if (try? await gracefulShutdown()) != nil { await pause(for: limits.shutdown) }
+            return ()
         }
         await jobs.stop(.request)
     }

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Executors
 import Foundation
 import Hummingbird
 import HummingbirdCore
@@ -80,8 +81,7 @@ extension Response {
                     try await withThrowingTaskGroup(of: Void.self) { group in
                         group.addTask { await send(values, to: continuation, losesOld: losesOld, showing: showing, hiding: hiding) }
                         group.addTask {
-                            while true {
-                                try await Task.sleep(for: admission.interval)
+                            for await _ in ticks(every: admission.interval) {
                                 do throws(APIError) { try await admission.isGiven() } catch {
                                     if let line = try? line(error) { continuation.yield(line) }
                                     continuation.finish()
@@ -89,12 +89,7 @@ extension Response {
                                 }
                             }
                         }
-                        group.addTask {
-                            while true {
-                                try await Task.sleep(for: heartbeat)
-                                continuation.yield(ByteBuffer(string: "\n"))
-                            }
-                        }
+                        group.addTask { for await _ in ticks(every: heartbeat) { continuation.yield(ByteBuffer(string: "\n")) } }
                         group.addTask {
                             try await gracefulShutdown()
                             continuation.finish()
@@ -147,10 +142,8 @@ extension Request {
     ///
     /// - Parameter isStrict: Whether what the description does not know is refused, rather than passed over.
     /// - Throws: ``RefusedRequest`` when the body is too long or does not arrive in time, ``APIError`` when it is not understood.
-    func decode<Value: Described>(
-        _ type: Value.Type, upTo limit: (byteCount: Int, time: Duration), _ deadlines: RequestDeadlines, isStrict: Bool
-    ) async throws -> Value {
-        let buffer = try await bytes(upTo: limit, deadlines)
+    func decode<Value: Described>(_ type: Value.Type, upTo limit: (byteCount: Int, time: Duration), isStrict: Bool) async throws -> Value {
+        let buffer = try await bytes(upTo: limit)
         do {
             // What is no JSON at all is the decoder's to refuse.
             if isStrict, let request = try? JSONSerialization.jsonObject(with: Data(buffer: buffer)),
@@ -164,9 +157,11 @@ extension Request {
         }
     }
 
-    private func bytes(upTo limit: (byteCount: Int, time: Duration), _ deadlines: RequestDeadlines) async throws -> ByteBuffer {
+    private func bytes(upTo limit: (byteCount: Int, time: Duration)) async throws -> ByteBuffer {
         let body = body
-        guard let buffer = try await deadlines.run(within: limit.time, { try await Self.read(body, upTo: limit.byteCount) }) else {
+        // A small body has already arrived, so no other thread needs to wake up for it.
+        let buffer = try await withTimeout(limit.time, startsInline: true) { try await Self.read(body, upTo: limit.byteCount) }
+        guard let buffer else {
             throw RefusedRequest(
                 error: APIError(.timeout, "The request body did not arrive within \(limit.time.components.seconds) seconds."),
                 status: .requestTimeout, closes: true)

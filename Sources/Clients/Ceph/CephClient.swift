@@ -1,5 +1,6 @@
 import CCeph
 import ClusterModel
+import Executors
 import Foundation
 
 /// Manages one RBD image and queries its Ceph cluster. The connection closes when the client is released.
@@ -81,6 +82,11 @@ public final class CephClient: Sendable {
         }
     }
 
+    /// Deletes the image, and retries while a client has it open.
+    public func removeImage(retryingFor limit: Duration, every interval: Duration) async throws(CephError) {
+        try await retry(within: limit, every: interval, { () async throws(CephError) in try await removeImage() }, if: { $0.code == EBUSY })
+    }
+
     /// Runs a monitor command, such as `osd dump`, and returns its JSON output.
     public func monitorCommand(_ prefix: String, _ arguments: [String: String] = [:]) async throws(CephError) -> Data {
         try await run { connection throws(CephError) in try connection.command(prefix, arguments) }
@@ -114,10 +120,7 @@ public final class CephClient: Sendable {
     static func runOnThread<Value: Sendable>(
         for image: RBDImage, within timeout: Duration, _ work: @escaping @Sendable () throws(CephError) -> Value
     ) async throws(CephError) -> Value {
-        let (results, continuation) = AsyncStream.makeStream(of: Result<Value, CephError>.self)
-        Thread.detachNewThread { continuation.yield(Result(catching: work)) }
-        DispatchQueue.global().asyncAfter(deadline: .now() + timeout / .seconds(1)) { continuation.finish() }
-        for await result in results { return try result.get() }
+        if let value = try await runBlocking(within: timeout, work) { return value }
         if Task.isCancelled { throw CephError(ECANCELED, "The Ceph request for \(image.name) was canceled.") }
         throw CephError(
             ETIMEDOUT, action: "access \(image.name) through the Ceph monitors \(image.monitors.joined(separator: ", "))",

@@ -28,13 +28,14 @@ public final class DataPathSession: SCSITransport {
     public static func open(
         _ folder: DataPathFolder, name: String, within limit: Duration, onChange: @escaping @Sendable (DataPathStatus) -> Void = { _ in }
     ) async throws(DataPathError) -> DataPathSession {
-        var end = ContinuousClock.now + limit
         let line = try DataPathLine(folder.controlSocket, onChange: onChange)
-        while ContinuousClock.now < end, !Task.isCancelled, line.loss == nil {
-            if let status = line.status, status.session != 0 { return DataPathSession(name: name, number: status.session, line: line) }
-            // One that cannot log in goes on trying; whoever asks need not wait for it.
-            if line.status?.problem != nil { end = min(end, .now + .milliseconds(300)) }
-            await pause(for: .milliseconds(5))
+        let end = ContinuousClock.now + limit
+        func isDecided() -> Bool { line.loss != nil || (line.status?.session ?? 0) != 0 }
+        await poll(within: limit, every: .milliseconds(5)) { isDecided() || line.status?.problem != nil }
+        // A data path that cannot log in keeps trying. The caller waits only briefly for that.
+        await poll(within: min(end - .now, .milliseconds(300)), every: .milliseconds(5)) { isDecided() }
+        if !Task.isCancelled, line.loss == nil, let number = line.status?.session, number != 0 {
+            return DataPathSession(name: name, number: number, line: line)
         }
         defer { line.close() }
         throw .notConnected(name, reason: line.loss ?? line.status?.problem ?? "the data path (apus-diskd) did not respond within \(limit)")

@@ -1,4 +1,5 @@
 import Dispatch
+import Executors
 import Synchronization
 
 /// Calls of the kernel for files that may lie on a server that does not answer. Each waits on a thread of its own, and whoever made it no longer
@@ -9,16 +10,12 @@ public final class FileCalls: Sendable {
     /// For all but what has to bring much to the disk.
     public static let patience = Duration.seconds(10)
 
-    private struct Call {
-        var due: ContinuousClock.Instant
-        var giveUp: @Sendable (any Error) -> Void
-    }
     private struct State {
         var lastID: UInt64 = 0
-        var underWay: [UInt64: Call] = [:]
-        var isWatched = false
-        /// There was no answer.
-        var silence: FileSilence?
+        /// The functions that fail the calls in progress.
+        var waiting: [UInt64: @Sendable () -> Void] = [:]
+        /// Whether a call has timed out.
+        var isSilent = false
     }
     private let state = Mutex(State())
     private let queue = DispatchQueue(label: "apus.file-calls", attributes: .concurrent)
@@ -35,58 +32,25 @@ public final class FileCalls: Sendable {
             state.lastID += 1
             return state.lastID
         }
-        return try await withTaskCancellationHandler {
-            try await withCheckedThrowingContinuation { answer in
-                let silence = state.withLock { state in
-                    if state.silence == nil {
-                        state.underWay[id] = Call(due: .now + limit) { answer.resume(throwing: $0) }
-                    }
-                    return state.silence
-                }
-                if let silence { return answer.resume(throwing: silence) }
-                // Cancelled before there was anything to give up.
-                if Task.isCancelled {
-                    end(id)?.giveUp(CancellationError())
-                    return
-                }
-                queue.async { [self] in
-                    let result = Result { try call() }
-                    // Whoever waited may have gone.
-                    if end(id) != nil { answer.resume(with: result) }
-                }
-                watch()
+        defer { state.withLock { $0.waiting[id] = nil } }
+        let silence = FileSilence(path: path)
+        let result: Result<Value, any Error>? = await firstResult(within: limit) { finish in
+            let isSilent = state.withLock { state in
+                state.waiting[id] = { finish(.failure(silence)) }
+                return state.isSilent
             }
-        } onCancel: {
-            end(id)?.giveUp(CancellationError())
+            if isSilent { return finish(.failure(silence)) }
+            if !Task.isCancelled { queue.async { finish(Result(catching: call)) } }
         }
-    }
-
-    /// - Returns: nil when it has its answer already.
-    private func end(_ id: UInt64) -> Call? { state.withLock { $0.underWay.removeValue(forKey: id) } }
-
-    /// One timer for all, as long as there are some: most calls take no time.
-    private func watch() {
-        let begins = state.withLock { state in
-            defer { state.isWatched = true }
-            return !state.isWatched
+        if let result { return try result.get() }
+        try Task.checkCancellation()
+        // The other calls wait for the same server.
+        let others = state.withLock { state in
+            state.isSilent = true
+            return Array(state.waiting.values)
         }
-        if begins { lookAgain() }
-    }
-
-    private func lookAgain() {
-        queue.asyncAfter(deadline: .now() + .milliseconds(500)) { [self] in
-            let (late, silence, isOver) = state.withLock { state in
-                let isLate = state.underWay.contains { $0.value.due <= .now }
-                if isLate, state.silence == nil { state.silence = FileSilence(path: path) }
-                // The others wait for the same server.
-                let late = isLate ? Array(state.underWay.values) : []
-                if isLate { state.underWay = [:] }
-                if state.underWay.isEmpty { state.isWatched = false }
-                return (late, state.silence, state.underWay.isEmpty)
-            }
-            if let silence { for call in late { call.giveUp(silence) } }
-            if !isOver { lookAgain() }
-        }
+        for fail in others { fail() }
+        throw silence
     }
 }
 

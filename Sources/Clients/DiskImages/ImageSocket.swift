@@ -1,4 +1,5 @@
 import ByteStreams
+import Executors
 import Foundation
 import UnixSockets
 
@@ -25,27 +26,24 @@ public enum ImageSocket {
         let listener = try listen(at: path, for: user)
         defer { unlink(path) }
         do {
-            return try await withThrowingTaskGroup(of: Result?.self) { group in
-                group.addTask { try await body() }
-                group.addTask {
-                    try await withThrowingDiscardingTaskGroup { connections in
-                        while !Task.isCancelled {
-                            let connection = accept(listener.number, nil, nil)
-                            guard connection >= 0 else {
-                                guard (try? await Task.sleep(for: .milliseconds(20))) != nil else { return }
-                                continue
-                            }
-                            let stream = try await ByteStream.adopt(connection)
-                            connections.addTask { await server.serve(stream) }
-                        }
+            return try await race(body) {
+                try await withThrowingDiscardingTaskGroup { connections in
+                    while let stream = try await accept(on: listener.number, every: .milliseconds(20)) {
+                        connections.addTask { await server.serve(stream) }
                     }
-                    return nil
                 }
-                defer { group.cancelAll() }
-                while let ended = try await group.next() { if let result = ended { return result } }
-                throw CancellationError()
+                return nil
             }
         } catch { throw server.problem ?? error }
+    }
+
+    /// Waits for a connection to a non-blocking listener. Returns nil if the task is canceled.
+    static func accept(on listener: Int32, every interval: Duration) async throws -> ByteStream? {
+        guard !Task.isCancelled else { return nil }
+        return try await poll(within: nil, every: interval) {
+            let connection = Foundation.accept(listener, nil, nil)
+            return connection >= 0 ? try await ByteStream.adopt(connection) : nil
+        }
     }
 
     /// The same for several.

@@ -1,4 +1,5 @@
 import ByteStreams
+import Executors
 import Foundation
 import Processes
 
@@ -180,27 +181,19 @@ enum ImageTool {
         let stream = try await ByteStream.adopt(ends[0])
         let server = ImageServer(image)
         do {
-            return try await withThrowingTaskGroup(of: Result?.self) { group in
-                group.addTask { try await body(theirs) }
-                group.addTask {
-                    await server.serve(stream)
-                    return nil
-                }
-                group.addTask {
-                    var (last, since) = (0, ContinuousClock.now)
-                    while !Task.isCancelled {
-                        guard (try? await Task.sleep(for: .milliseconds(500))) != nil else { return nil }
-                        progress(server.position)
-                        if server.requestCount != last { (last, since) = (server.requestCount, .now) }
-                        if ContinuousClock.now - since > silence {
-                            throw Refusal("qemu-img made no progress for \(silence.components.seconds) s")
-                        }
+            return try await race {
+                try await body(theirs)
+            } against: {
+                async let _ = server.serve(stream)
+                var (last, since) = (0, ContinuousClock.now)
+                for await _ in ticks(every: .milliseconds(500)) {
+                    progress(server.position)
+                    if server.requestCount != last { (last, since) = (server.requestCount, .now) }
+                    if ContinuousClock.now - since > silence {
+                        throw Refusal("qemu-img made no progress for \(silence.components.seconds) s")
                     }
-                    return nil
                 }
-                defer { group.cancelAll() }
-                while let ended = try await group.next() { if let result = ended { return result } }
-                throw CancellationError()
+                return nil
             }
         } catch {
             // A cancellation kills the program, which is not a fault of the image.

@@ -83,12 +83,11 @@ public actor LiveCopy: ImageBytes {
         detachingCount = clientCount
         try await detach()
         // A client that lost its connection has dropped writes. Only an orderly disconnect proves that it did not.
-        let deadline = ContinuousClock.now + timeout
-        while detachingCount > 0 {
-            if ContinuousClock.now > deadline { fail(Failure(reason: "QEMU did not close its connection to the copy.")) }
-            try check()
-            try await Task.sleep(for: .milliseconds(2))
+        if await !poll(within: timeout, every: .milliseconds(2), until: { detachingCount == 0 || failure != nil }) {
+            try Task.checkCancellation()
+            fail(Failure(reason: "QEMU did not close its connection to the copy."))
         }
+        try check()
         try await flush()
     }
 

@@ -1,4 +1,5 @@
 import Checksums
+import Executors
 import Synchronization
 
 /// The file of an image while a disk is made of it. What would be taken for a whole one, and is not, is found on the way.
@@ -71,7 +72,7 @@ final class ReadFile: ImageBytes {
         var running = RunningChecksum(algorithm)
         var offset: UInt64 = 0
         while offset < file.fileByteCount {
-            while let place = place.withLock({ $0 }), offset > place + Self.lead { try await Task.sleep(for: .milliseconds(5)) }
+            await poll(within: nil, every: .milliseconds(5)) { place.withLock { $0.map { offset <= $0 + Self.lead } ?? true } }
             try Task.checkCancellation()
             let count = Int(min(1 << 20, file.fileByteCount - offset))
             running.add(try await file.read(at: offset, count: count))

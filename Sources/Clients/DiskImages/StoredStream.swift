@@ -1,5 +1,6 @@
 import ByteStreams
 import Checksums
+import Executors
 import Foundation
 import Synchronization
 
@@ -40,11 +41,8 @@ public struct StoredStream: Hashable, Sendable {
         defer { unlink(path) }
         try await connect()
         let stored = try await unlessStalled(progress) { progress in
-            while true {
-                let connection = accept(listener.number, nil, nil)
-                if connection >= 0 { return try await store(ByteStream.adopt(connection), in: disk, progress) }
-                try await Task.sleep(for: .milliseconds(5))
-            }
+            guard let stream = try await ImageSocket.accept(on: listener.number, every: .milliseconds(5)) else { throw CancellationError() }
+            return try await store(stream, in: disk, progress)
         }
         try await disk.synchronize()
         return stored
@@ -103,20 +101,14 @@ public struct StoredStream: Hashable, Sendable {
         _ progress: @escaping @Sendable (UInt64) -> Void, _ transfer: @escaping @Sendable ((UInt64) -> Void) async throws -> Value
     ) async throws -> Value {
         let activity = Activity()
-        return try await withThrowingTaskGroup(of: Value.self) { group in
-            group.addTask {
-                try await transfer { count in
-                    activity.last.withLock { $0 = .now }
-                    progress(count)
-                }
+        return try await race {
+            try await transfer { count in
+                activity.last.withLock { $0 = .now }
+                progress(count)
             }
-            group.addTask {
-                while activity.last.withLock({ $0.duration(to: .now) }) < .seconds(60) { try await Task.sleep(for: .seconds(1)) }
-                throw Failure.stalled
-            }
-            defer { group.cancelAll() }
-            guard let value = try await group.next() else { throw CancellationError() }
-            return value
+        } against: {
+            for await _ in ticks(every: .seconds(1)) where activity.last.withLock({ .now - $0 }) >= .seconds(60) { throw Failure.stalled }
+            return nil
         }
     }
 

@@ -39,7 +39,7 @@ extension ThinImage {
         } catch { result = .failure(error) }
         // qemu-nbd exits when its client disconnects.
         await client.disconnect()
-        let deadline = Task { if await pause(for: .seconds(30)) { server.cancel() } }
+        let deadline = SharedTimer(at: .now + .seconds(30)) { server.cancel() }
         let exit = await server.value
         deadline.cancel()
         if !writable { try Task.checkCancellation() }

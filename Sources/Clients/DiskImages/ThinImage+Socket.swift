@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import Processes
 
@@ -15,17 +16,10 @@ extension ThinImage {
         let arguments = ["-c", script, "sh", "--read-only", "--persistent", "--shared=1", ImageTool.name(.output, "qcow2")]
         // Whoever reads it may have something else to do for hours.
         return try await ImageTool.serving(room, silence: .seconds(36_000)) { output in
-            try await withThrowingTaskGroup(of: Result?.self) { group in
-                group.addTask {
-                    let ended = try await Confinement.process("sh", arguments).run(
-                        input: .transferred(theirs), output: .transferred(output))
-                    try Task.checkCancellation()
-                    throw ImageProblem(path, "cannot be served: \(ImageTool.Refusal(ended.errors).words).")
-                }
-                group.addTask { try await body() }
-                defer { group.cancelAll() }
-                while let ended = try await group.next() { if let result = ended { return result } }
-                throw CancellationError()
+            try await race(body) {
+                let ended = try await Confinement.process("sh", arguments).run(input: .transferred(theirs), output: .transferred(output))
+                try Task.checkCancellation()
+                throw ImageProblem(path, "cannot be served: \(ImageTool.Refusal(ended.errors).words).")
             }
         }
     }

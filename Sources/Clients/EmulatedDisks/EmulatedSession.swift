@@ -1,3 +1,4 @@
+import Executors
 import SCSI
 
 /// An in-process session to a backend disk. It has its own client, and is therefore a separate nexus.

@@ -116,7 +116,7 @@ public struct Ticks: AsyncSequence, AsyncIteratorProtocol, Sendable {
     public mutating func next(isolation actor: isolated (any Actor)?) async -> Void? {
         if isDue {
             isDue = false
-            return ()
+            return Task.isCancelled ? nil : ()
         }
         let hasSlept = isExact ? await clock.sleep(for: interval) : await clock.sleep(about: interval)
         return hasSlept ? () : nil

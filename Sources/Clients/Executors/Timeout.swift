@@ -21,6 +21,7 @@ public nonisolated(nonsending) func firstResult<Value: Sendable>(
 ///
 /// - Parameter startsInline: Runs the operation on the caller's thread until it first suspends, which saves a wakeup if it never does.
 /// - Returns: nil after the timeout. If the caller is canceled, the operation decides the result.
+@discardableResult
 public nonisolated(nonsending) func withTimeout<Value: Sendable, Failure>(
     _ limit: Duration, clock: any WaitClock = MonotonicClock(), startsInline: Bool = false,
     _ operation: @escaping @Sendable () async throws(Failure) -> Value

@@ -1,4 +1,5 @@
 import CBlockDevice
+import Executors
 import Foundation
 public import SCSI
 import Synchronization
@@ -127,19 +128,16 @@ public final class KernelTransport: SCSITransport {
     /// Returns when the kernel has answered all writes and changes of reservations that this process has begun before. It goes on with them when
     /// nobody waits any more, and while a disk has no path it holds them back.
     public func awaitOwnChanges(of lun: LogicalUnitNumber, within limit: Duration) async throws(SCSITransportError) {
-        let end = ContinuousClock.now + limit
         let last = known.withLock(\.changeCount)
-        while known.withLock({ $0.changes[lun]?.contains { $0 <= last } ?? false }) {
-            guard ContinuousClock.now < end else {
-                throw SCSITransportError(
-                    cause: .deadline, outcome: .unknown,
-                    description: "\(disk(lun)?.device ?? "\(lun)") does not respond to writes from this host.")
-            }
-            do { try await Task.sleep(for: .milliseconds(5)) } catch {
-                throw SCSITransportError(
-                    cause: .cancelled, outcome: .unknown, description: "Waiting for pending writes of this host was canceled.")
-            }
+        let isDone = await poll(within: limit, every: .milliseconds(5)) {
+            known.withLock { $0.changes[lun]?.allSatisfy { $0 > last } ?? true }
         }
+        guard !isDone else { return }
+        throw Task.isCancelled
+            ? SCSITransportError(cause: .cancelled, outcome: .unknown, description: "Waiting for pending writes of this host was canceled.")
+            : SCSITransportError(
+                cause: .deadline, outcome: .unknown,
+                description: "\(disk(lun)?.device ?? "\(lun)") does not respond to writes from this host.")
     }
 
     /// The paths of a disk that did not take this host's registration: they were down, or have come since.

@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import Glibc
 import Processes
@@ -147,11 +148,8 @@ public struct MappedDevice: Hashable, Sendable {
 
     /// Waits until there is none of them any more.
     public static func awaitRemoval(beginningWith prefix: String, within limit: Duration) async throws {
-        let end = ContinuousClock.now + limit
-        while let name = names(beginningWith: prefix).first {
-            guard ContinuousClock.now < end else { throw DeviceMapperError(problem: "\(name) is still open") }
-            try await Task.sleep(for: .milliseconds(50))
-        }
+        let timeout = { DeviceMapperError(problem: "\(names(beginningWith: prefix).first ?? prefix) is still open") }
+        try await poll(within: limit, every: .milliseconds(50), else: timeout()) { names(beginningWith: prefix).isEmpty }
     }
     /// The names of the existing devices with a prefix, in ascending order.
     public static func names(beginningWith prefix: String) -> [String] {

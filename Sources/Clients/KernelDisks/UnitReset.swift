@@ -1,4 +1,5 @@
 import CBlockDevice
+import Executors
 import Foundation
 import Glibc
 import SCSI
@@ -31,13 +32,12 @@ struct UnitReset: Sendable {
     }
 
     func run() throws(SCSITransportError) {
-        repeat {
-            var isConfirmed = false
-            for path in disk.paths where isOpen(path) { if try confirm(path) { isConfirmed = true } }
-            if isConfirmed { return }
-            usleep(50_000)
-        } while ContinuousClock.now < end
-        throw failure("none of its paths works")
+        let confirmed = try pollBlocking(until: end, every: .milliseconds(50)) { () throws(SCSITransportError) -> String? in
+            var confirmed: String?
+            for path in disk.paths where isOpen(path) { if try confirm(path) { confirmed = path } }
+            return confirmed
+        }
+        guard confirmed != nil else { throw failure("none of its paths works") }
     }
 
     /// - Returns: False when the path has failed: then the others have to do.

@@ -1,6 +1,7 @@
 import AsyncHTTPClient
 import ClusterModel
 import Crypto
+import Executors
 import Foundation
 import NIOCore
 import NIOHTTP1
@@ -60,26 +61,17 @@ struct WebhookClient: Sendable {
 
     private func exchange(_ request: HTTPClientRequest, with http: HTTPClient) async throws -> String {
         // AsyncHTTPClient's deadline ends with the head of the reply; this one covers all of it.
-        try await withThrowingTaskGroup(of: String.self) { group in
-            group.addTask { [patience] in
-                let response = try await http.execute(request, timeout: TimeAmount(patience))
-                let status = "\(response.status.code) \(response.status.reasonPhrase)"
-                if let place = response.headers.first(name: "location"), (300..<400).contains(response.status.code) {
-                    throw DeliveryError(
-                        "The receiver responded with \(quotation(status)) and redirects to \(quotation(place)). Apus does not follow "
-                            + "redirects. Set that URL instead.")
-                }
-                let text = try await Self.beginning(of: response.body)
-                let answer = quotation("\(status) \(text)")
-                guard (200..<300).contains(response.status.code) else { throw DeliveryError("The receiver responded with \(answer).") }
-                return answer
+        try await withTimeout(patience, else: HTTPClientError.deadlineExceeded) { [patience] in
+            let response = try await http.execute(request, timeout: TimeAmount(patience))
+            let status = "\(response.status.code) \(response.status.reasonPhrase)"
+            if let place = response.headers.first(name: "location"), (300..<400).contains(response.status.code) {
+                throw DeliveryError(
+                    "The receiver responded with \(quotation(status)) and redirects to \(quotation(place)). Apus does not follow "
+                        + "redirects. Set that URL instead.")
             }
-            group.addTask { [patience] in
-                try await Task.sleep(for: patience)
-                throw HTTPClientError.deadlineExceeded
-            }
-            defer { group.cancelAll() }
-            guard let answer = try await group.next() else { throw HTTPClientError.cancelled }
+            let text = try await Self.beginning(of: response.body)
+            let answer = quotation("\(status) \(text)")
+            guard (200..<300).contains(response.status.code) else { throw DeliveryError("The receiver responded with \(answer).") }
             return answer
         }
     }

@@ -1,6 +1,7 @@
 import AsyncHTTPClient
 import ClusterModel
 import Crypto
+import Executors
 import Foundation
 import NIOCore
 import NIOFoundationEssentialsCompat
@@ -150,18 +151,9 @@ public final class IdentityProvider: Sendable {
         _ request: HTTPClientRequest, with http: HTTPClient
     ) async throws -> (status: HTTPResponseStatus, body: Data) {
         // AsyncHTTPClient's own deadline ends with the head of the reply.
-        try await withThrowingTaskGroup(of: (status: HTTPResponseStatus, body: Data).self) { group in
-            group.addTask {
-                let response = try await http.execute(request, timeout: TimeAmount(patience))
-                return (response.status, Data(buffer: try await response.body.collect(upTo: mostBytes)))
-            }
-            group.addTask {
-                try await Task.sleep(for: patience)
-                throw HTTPClientError.deadlineExceeded
-            }
-            defer { group.cancelAll() }
-            guard let answer = try await group.next() else { throw CancellationError() }
-            return answer
+        try await withTimeout(patience, else: HTTPClientError.deadlineExceeded) {
+            let response = try await http.execute(request, timeout: TimeAmount(patience))
+            return (response.status, Data(buffer: try await response.body.collect(upTo: mostBytes)))
         }
     }
 

@@ -1,4 +1,5 @@
 import CPAM
+import Executors
 import Foundation
 import Synchronization
 
@@ -38,27 +39,16 @@ public final class HostPasswords: Sendable {
         let rules = "\(folder ?? "/etc/pam.d")/\(Self.service)"
         guard access(rules, R_OK) == 0 else { throw .noRules(path: rules) }
         guard mayAsk(question) else { throw .silent }
-        let (answers, answer) = AsyncStream.makeStream(of: (code: Int32, reason: String).self)
-        let folder = folder
-        // Its own thread: modules of PAM block.
-        Thread.detachNewThread {
+        // PAM modules block.
+        let answer = await runBlocking(within: limit) { [self] () -> (code: Int32, reason: String) in
+            defer { underWay.withLock { $0[question, default: 1] -= 1 } }
             var reason = [CChar](repeating: 0, count: 256)
             let code = call(folder, &reason)
-            answer.yield((code, String(decoding: reason.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)))
-            answer.finish()
-            self.underWay.withLock { $0[question, default: 1] -= 1 }
+            return (code, String(decoding: reason.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self))
         }
-        let timer = Task {
-            try await Task.sleep(for: limit)
-            answer.finish()
-        }
-        defer { timer.cancel() }
-        for await (code, reason) in answers {
-            if code == 0 { return true }
-            guard cpam_is_refusal(code) == 1 else { throw .failed(reason: reason) }
-            return false
-        }
-        throw .silent
+        guard let (code, reason) = answer else { throw .silent }
+        guard code == 0 || cpam_is_refusal(code) == 1 else { throw .failed(reason: reason) }
+        return code == 0
     }
 
     private func mayAsk(_ question: Question) -> Bool {

@@ -81,21 +81,19 @@ struct ResticProgram: Sendable {
     ) async throws -> String {
         let process = ProcessProgress()
         let count = count ?? { process.readMiB }
-        return try await withThrowingTaskGroup(of: String?.self) { group in
-            group.addTask { String(decoding: try await data(arguments, in: place, within: nil, process), as: UTF8.self) }
-            group.addTask {
-                var (last, since) = (count(), ContinuousClock.now)
-                while ContinuousClock.now - since < Self.silence {
-                    try await Task.sleep(for: .seconds(1))
-                    guard count() != last else { continue }
+        return try await race {
+            String(decoding: try await data(arguments, in: place, within: nil, process), as: UTF8.self)
+        } against: {
+            var (last, since) = (count(), ContinuousClock.now)
+            for await _ in ticks(every: .seconds(1)) {
+                if count() != last {
                     (last, since) = (count(), .now)
                     await report(last)
+                } else if ContinuousClock.now - since >= Self.silence {
+                    throw try timeout("made no progress for \(Self.silence.components.seconds / 60) minutes", errors: process.errors)
                 }
-                throw try timeout("made no progress for \(Self.silence.components.seconds / 60) minutes", errors: process.errors)
             }
-            defer { group.cancelAll() }
-            while let ended = try await group.next() { if let output = ended { return output } }
-            throw CancellationError()
+            return nil
         }
     }
 
@@ -103,19 +101,23 @@ struct ResticProgram: Sendable {
     func data(
         _ arguments: [String], in place: String = "/", within limit: Duration? = .seconds(900), _ process: ProcessProgress? = nil
     ) async throws -> Data {
-        for attempt in 1... {
+        var (attempt, delay) = (0, Duration.zero)
+        let output = try await poll(within: nil, every: delay) { () -> Data? in
+            (attempt, delay) = (attempt + 1, .zero)
             let (status, output, errors) = try await runOnce(arguments, in: place, limit, process)
             // restic 0.18.0 exits with 0 when `forget` cannot delete a snapshot.
             if status == 0, !errors.contains("unable to remove snapshot/") { return output }
             let error = ResticError(
                 status, output: String(decoding: output, as: UTF8.self), errors: errors, location: location, proxy: s3?.proxy)
             guard errors.contains("already locked"), attempt < Self.lockTries else { throw error }
-            if try await removeStaleLocks() { continue }
+            if try await removeStaleLocks() { return nil }
             // What is removed was chosen a moment ago, and somebody may need it by the time that the repository is free.
             guard arguments.first == "backup" else { throw error }
-            try await Task.sleep(for: Self.lockPause)
+            delay = Self.lockPause
+            return nil
         }
-        preconditionFailure("the last attempt returns or throws")
+        guard let output else { throw CancellationError() }
+        return output
     }
 
     /// Disables the cache if its file system has less than 2 GiB free. The cache grows with the repository, and restic has no limit for it.

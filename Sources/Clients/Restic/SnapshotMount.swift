@@ -100,14 +100,11 @@ actor SnapshotMount {
 
     private func awaitFolder(of wanted: Session) async throws -> String {
         let folder = wanted.path + "/ids/" + id.prefix(8)
-        let end = ContinuousClock.now + Self.mountLimit
-        while !(wanted === session && isReady) {
+        let timeout = ResticError("The backup \(id.prefix(8)) was not mounted within 10 minutes. Check the repository \(restic.location).")
+        try await poll(within: Self.mountLimit, every: .milliseconds(50), else: timeout) {
+            if wanted === session, isReady { return true }
             if let failure = wanted.failure.withLock({ $0 }) { throw failure }
-            if try await wanted.calls.run(within: Self.readLimit, { access(folder, F_OK) == 0 }) { break }
-            guard ContinuousClock.now < end else {
-                throw ResticError("The backup \(id.prefix(8)) was not mounted within 10 minutes. Check the repository \(restic.location).")
-            }
-            try await Task.sleep(for: .milliseconds(50))
+            return try await wanted.calls.run(within: Self.readLimit) { access(folder, F_OK) == 0 }
         }
         if wanted === session { isReady = true }
         return folder

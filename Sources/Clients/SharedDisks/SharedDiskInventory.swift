@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import SCSI
 
 /// Every shared disk that one transport reaches.
@@ -31,10 +32,7 @@ public struct SharedDiskInventory: Sendable {
         let unit = LogicalUnit(transport: transport, lun: .zero, name: transport.name)
         let reply = try await unit.run(.reportLUNs(), until: .now.advanced(by: limit))
         let reported = try unit.parse(ReportedLUNs.init, reply)
-        let found = await withTaskGroup(of: (LogicalUnitNumber, Result<Item, SharedDiskError>).self) { group in
-            for lun in reported.luns { group.addTask { (lun, await look(at: lun, of: transport, within: limit)) } }
-            return await group.reduce(into: [LogicalUnitNumber: Result<Item, SharedDiskError>]()) { $0[$1.0] = $1.1 }
-        }
+        let found = await reported.luns.mapAtOnce { await look(at: $0, of: transport, within: limit) }
         var inventory = SharedDiskInventory(items: [], problems: [])
         for lun in reported.luns {
             switch found[lun] {

@@ -1,4 +1,5 @@
 import CPacketSocket
+import Executors
 import Foundation
 
 /// What ``FrameInjector/inject(_:)`` did.
@@ -117,11 +118,11 @@ public final class FrameInjector: Sendable {
 
     /// - Returns: 0, or the negative errno. Waits while there is no room, which ends as soon as QEMU reads on.
     private static func write(_ frame: [UInt8], to socket: borrowing PacketSocket, until deadline: Int64) -> Int32 {
-        while true {
-            let answer = socket.send(frame)
-            guard answer == -EAGAIN || answer == -ENOBUFS || answer == -EINTR, currentMicroseconds() < deadline else { return answer }
-            usleep(500)
-        }
+        var answer: Int32 = 0
+        return pollBlocking(until: .now + .microseconds(deadline - currentMicroseconds()), every: .microseconds(500)) {
+            answer = socket.send(frame)
+            return answer == -EAGAIN || answer == -ENOBUFS || answer == -EINTR ? nil : answer
+        } ?? answer
     }
 
     private struct Sink: FrameSink {

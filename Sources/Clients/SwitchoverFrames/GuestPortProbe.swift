@@ -1,4 +1,5 @@
 import CPacketSocket
+import Executors
 import Glibc
 
 /// Tests a guest's TCP port through its tap, so the host needs no address in the guest's network and no route to it.
@@ -37,8 +38,7 @@ public struct GuestPortProbe: Hashable, Sendable {
         }
         for packet in packets { try ip.send(packet.request) }
         var result = Result.noResponse
-        for _ in 0..<20 where result == .noResponse {
-            try await Task.sleep(for: .milliseconds(50))
+        try await poll(within: .seconds(1), every: .milliseconds(50)) {
             for query in arp.receive().compactMap({ ARPPacket($0) }) where query.operation == .request && sources.contains(query.target) {
                 var reply = ARPPacket.request(for: query.sender, to: guest.mac, sender: query.target, from: ip.mac)
                 reply.operation = .reply
@@ -47,8 +47,10 @@ public struct GuestPortProbe: Hashable, Sendable {
             }
             let results = ip.receive().flatMap { frame in packets.compactMap { $0.result(of: frame) } }
             result = results.contains(.open) ? .open : results.first ?? .noResponse
+            return result != .noResponse
         }
         for packet in packets { try ip.send(packet.abort) }
+        try Task.checkCancellation()
         return result
     }
 

@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterModel
+import Executors
 import Glibc
 import Watchdog
 
@@ -30,7 +31,8 @@ struct WatchdogCommand: AsyncParsableCommand {
         let quorum = QuorumWatch(node: node)
         let lease = lease.map(LeaseFile.init)
         var wasFed: Bool?
-        while !folder.isToDisarm {
+        for await _ in ticks(every: .milliseconds(500), startsNow: true, isExact: true) {
+            if folder.isToDisarm { break }
             let isFed = await quorum.hasQuorum() || lease?.isValid == true
             if isFed { try device.feed() }
             if isFed != wasFed {
@@ -38,8 +40,8 @@ struct WatchdogCommand: AsyncParsableCommand {
             }
             wasFed = isFed
             fflush(nil)
-            try await Task.sleep(for: .milliseconds(500))
         }
+        try Task.checkCancellation()
         try device.disarm()
         print("disarmed")
     }

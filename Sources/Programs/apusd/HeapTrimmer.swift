@@ -55,7 +55,7 @@ struct HeapTrimmer: Service {
     func run() async {
         await cancelWhenGracefulShutdown {
             var (last, remaining) = (Usage(), 0)
-            while await pause(about: Self.interval) {
+            for await _ in ticks(every: Self.interval) {
                 let usage = Usage()
                 defer { last = usage }
                 if usage.faults - last.faults >= Self.transferFaults

@@ -42,14 +42,16 @@ actor ClusterFeed {
     private func forget(_ id: UUID) { followers[id] = nil }
 
     private func lookWhileFollowed() async {
-        while !followers.isEmpty {
-            let begun = ContinuousClock.now
-            await look()
-            // A large cluster on a busy host must not be asked all the time.
-            await pause(for: max(Self.interval, (ContinuousClock.now - begun) * 4))
+        var cost = Duration.zero
+        // A large cluster on a busy host must not be asked all the time.
+        await poll(within: nil, every: max(Self.interval, cost * 4)) {
+            guard !followers.isEmpty else {
+                (picture, looking) = (nil, nil)
+                return true
+            }
+            cost = await ContinuousClock().measure { await look() }
+            return false
         }
-        picture = nil
-        looking = nil
     }
 
     private func look() async {

@@ -47,7 +47,7 @@ final class ChannelSession: Sendable {
     private static func waitForEnd(
         of admission: (interval: Duration, isGiven: @Sendable () async throws(APIError) -> Void)
     ) async -> WebSocket.Closing? {
-        while await pause(for: admission.interval) {
+        for await _ in ticks(every: admission.interval) {
             do throws(APIError) { try await admission.isGiven() } catch { return WebSocket.Closing(code: 1008, reason: error.message) }
         }
         return nil

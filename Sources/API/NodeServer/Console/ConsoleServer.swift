@@ -86,7 +86,7 @@ public struct ConsoleServer: Service {
 
     private func serveForever() async {
         var problem = ""
-        while !Task.isCancelled {
+        for await _ in ticks(every: Self.pauseBeforeRetry, startsNow: true) {
             do { try await serve() } catch is CancellationError { return } catch {
                 // Once: another program may have the port for good.
                 if problem != "\(error)" {
@@ -99,7 +99,6 @@ public struct ConsoleServer: Service {
                         ])
                 }
             }
-            await pause(for: Self.pauseBeforeRetry)
         }
     }
 

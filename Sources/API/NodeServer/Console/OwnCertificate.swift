@@ -20,7 +20,7 @@ public struct OwnCertificate: Hashable, Sendable {
     /// Until cancelled. A file that cannot be used leaves what is shown.
     func keepShown(on identity: ListenerIdentity, _ logger: Logger) async {
         var shown = changedAt
-        while await pause(for: Self.interval) {
+        for await _ in ticks(every: Self.interval) {
             let now = changedAt
             guard now != shown else { continue }
             shown = now

@@ -49,10 +49,7 @@ final class SignInLimits: Sendable {
     func run<Value: Sendable>(for visitor: Visitor, _ attempt: () async throws(APIError) -> Value?) async throws(APIError) -> Value? {
         let ticket = try join(visitor)
         defer { state.withLock { state in state.line.removeAll { $0.ticket == ticket } } }
-        let end = ContinuousClock.now + patience
-        while !isTurn(of: ticket) {
-            guard ContinuousClock.now < end, await pause(for: .milliseconds(10)) else { throw Self.crowded }
-        }
+        guard await poll(within: patience, every: .milliseconds(10), until: { isTurn(of: ticket) }) else { throw Self.crowded }
         // Others of his may have failed while he waited.
         try state.withLock { state throws(APIError) in try Self.check(visitor, state) }
         let value = try await attempt()

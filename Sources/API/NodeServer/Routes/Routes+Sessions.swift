@@ -24,8 +24,7 @@ extension Routes {
             _ answer: @escaping @Sendable (Body, Request, RequestScope) async throws -> (session: ConsoleSession, cookie: String)
         ) {
             register(endpoint.description, router) { request, scope in
-                let body = try await request.decode(
-                    Body.self, upTo: (endpoint.description.maxRequestBytes, limits.body), deadlines, isStrict: true)
+                let body = try await request.decode(Body.self, upTo: (endpoint.description.maxRequestBytes, limits.body), isStrict: true)
                 let signedIn = try await answer(body, request, scope)
                 var response = try Response.json(signedIn.session)
                 response.headers[.setCookie] = signedIn.cookie

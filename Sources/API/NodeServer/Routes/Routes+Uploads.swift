@@ -1,4 +1,5 @@
 import ClusterAPI
+import Executors
 import Foundation
 import Hummingbird
 import HummingbirdCore
@@ -23,33 +24,27 @@ extension Routes {
     ) async throws -> FileUpload {
         let sign = SignOfLife()
         do {
-            return try await withThrowingTaskGroup(of: FileUpload.self) { group in
-                group.addTask {
-                    var offset = start
-                    var piece = ByteBuffer()
-                    for try await part in body {
-                        sign.at.withLock { $0 = .now }
-                        piece.writeImmutableBuffer(part)
-                        guard piece.readableBytes >= Self.pieceByteCount else { continue }
-                        try await node.call(Endpoints.addToUpload, id, offset, body: BinaryContent(Data(buffer: piece)))
-                        offset += UInt64(piece.readableBytes)
-                        piece.clear()
-                    }
-                    return try await node.call(Endpoints.addToUpload, id, offset, body: BinaryContent(Data(buffer: piece)))
+            return try await race {
+                var offset = start
+                var piece = ByteBuffer()
+                for try await part in body {
+                    sign.at.withLock { $0 = .now }
+                    piece.writeImmutableBuffer(part)
+                    guard piece.readableBytes >= Self.pieceByteCount else { continue }
+                    try await node.call(Endpoints.addToUpload, id, offset, body: BinaryContent(Data(buffer: piece)))
+                    offset += UInt64(piece.readableBytes)
+                    piece.clear()
                 }
-                group.addTask {
-                    while true {
-                        try await Task.sleep(for: limits.admission)
-                        _ = try await scope.stillAdmitted()
-                        guard sign.at.withLock({ .now - $0 }) < limits.body else {
-                            throw APIError(
-                                .timeout, "No data was received for \(limits.body.components.seconds) seconds. Resume the upload.")
-                        }
+                return try await node.call(Endpoints.addToUpload, id, offset, body: BinaryContent(Data(buffer: piece)))
+            } against: {
+                for await _ in ticks(every: limits.admission) {
+                    _ = try await scope.stillAdmitted()
+                    guard sign.at.withLock({ .now - $0 }) < limits.body else {
+                        throw APIError(
+                            .timeout, "No data was received for \(limits.body.components.seconds) seconds. Resume the upload.")
                     }
                 }
-                defer { group.cancelAll() }
-                guard let upload = try await group.next() else { throw CancellationError() }
-                return upload
+                return nil
             }
         } catch let error as APIError {
             // The rest is not worth reading.

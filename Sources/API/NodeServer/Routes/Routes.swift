@@ -20,7 +20,6 @@ struct Routes {
     let roster: ConnectionRoster?
     let feed: ClusterFeed
     let jobs: JobRegistry
-    let deadlines: RequestDeadlines
     let trail: AccessTrail
     let joiners = KnownJoiners()
     let served = ServedEndpoints()
@@ -37,8 +36,7 @@ struct Routes {
         self.sessions = sessions
         self.jobs = jobs
         feed = ClusterFeed(node)
-        deadlines = RequestDeadlines()
-        trail = AccessTrail(node, deadlines)
+        trail = AccessTrail(node)
     }
 
     /// - Parameter pages: Asked before all routes.
@@ -61,7 +59,7 @@ struct Routes {
         let most = Self.mostBytes(of: endpoint, isKnown: scope.caller.isKnown || joiners.contains(scope.address))
         scope.body.text.withLock { $0 = nil }
         let body = try await request.decode(
-            Body.self, upTo: (most, limits.body), deadlines, isStrict: !scope.caller.mayGoBeyondDescription)
+            Body.self, upTo: (most, limits.body), isStrict: !scope.caller.mayGoBeyondDescription)
         let text = scope.caller.sight == nil ? "" : String(decoding: try APICoding.encoder.encode(body), as: UTF8.self)
         scope.body.text.withLock { $0 = text }
         return body

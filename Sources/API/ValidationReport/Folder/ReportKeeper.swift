@@ -67,12 +67,8 @@ public actor ReportKeeper {
     public func tell() async {
         guard let others = await neighbours.membership()?.members.subtracting([node]) else { return }
         let neighbours = neighbours
-        await withTaskGroup(of: Void.self) { group in
-            for other in others {
-                // A member that does not answer asks by itself when it is back.
-                group.addTask { try? await neighbours.notify(other) }
-            }
-        }
+        // A member that does not answer asks by itself when it is back.
+        _ = await others.mapAtOnce { try? await neighbours.notify($0) }
     }
 
     /// What this node offers: in a cluster, what concerns it; else everything. The newest first.
@@ -84,11 +80,10 @@ public actor ReportKeeper {
 
     /// Asks the other members for what this node lacks, again and again until cancelled.
     public func keepComplete(every interval: Duration = .seconds(30)) async {
-        while !Task.isCancelled {
+        for await _ in ticks(every: interval, startsNow: true) {
             if let others = await neighbours.membership()?.members.subtracting([node]) {
                 for other in others.sorted() { await fetch(from: other) }
             }
-            await pause(for: interval)
         }
     }
 

@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import Glibc
 import Processes
@@ -70,10 +71,7 @@ public struct CorosyncProcess: Hashable, Sendable {
             let (code, output) = try await Self.run(words, within: limit)
             guard code == 0 else { throw .refusedToStart(code: code, words: said(output, after: logged)) }
             // As a daemon it may still find a reason to end.
-            while case .stopped = try state() {
-                guard ContinuousClock.now < deadline else { throw .refusedToStart(code: 0, words: said(output, after: logged)) }
-                try await Self.pause()
-            }
+            guard try await waitUntil(isRunning: true, deadline) else { throw .refusedToStart(code: 0, words: said(output, after: logged)) }
             try await answers(until: deadline, limit: limit, after: logged)
         } else {
             try await answers(until: deadline, limit: limit, after: Self.size(of: logFile))
@@ -94,10 +92,7 @@ public struct CorosyncProcess: Hashable, Sendable {
         } else if Glibc.kill(processID, SIGTERM) != 0, errno != ESRCH {
             throw .refusedToStop(code: errno, words: String(cString: strerror(errno)))
         }
-        while case .running(let processID) = try state() {
-            guard ContinuousClock.now < deadline else { throw .didNotStop(processID: processID, after: limit) }
-            try await Self.pause()
-        }
+        guard try await waitUntil(isRunning: false, deadline) else { throw .didNotStop(processID: processID, after: limit) }
     }
 
     // MARK: -
@@ -121,19 +116,17 @@ public struct CorosyncProcess: Hashable, Sendable {
 
     /// Its sockets are there some time after its process.
     private func answers(until deadline: ContinuousClock.Instant, limit: Duration, after logged: Int) async throws(CorosyncProcessError) {
-        while true {
-            do throws(CorosyncError) {
+        do throws(CorosyncError) {
+            try await retry(within: deadline - .now, every: Self.pollInterval) { () async throws(CorosyncError) in
                 // Only votequorum answers while a ring is synchronised, and many nodes may be starting.
                 try await Votequorum.connect(within: .seconds(1)).close()
-                return
-            } catch {
-                if case .cancelled = error { throw .cancelled }
-                guard case .running = try state() else { throw .refusedToStart(code: 0, words: said("", after: logged)) }
-                guard error != .refused(call: "votequorum_initialize", .access), ContinuousClock.now < deadline else {
-                    throw .doesNotAnswer(after: limit, error)
-                }
-                try await Self.pause()
+            } if: {
+                $0 != .refused(call: "votequorum_initialize", .access) && ((try? state()) ?? .stopped) != .stopped
             }
+        } catch {
+            guard !Task.isCancelled else { throw .cancelled }
+            guard case .running = try state() else { throw .refusedToStart(code: 0, words: said("", after: logged)) }
+            throw .doesNotAnswer(after: limit, error)
         }
     }
 
@@ -156,8 +149,15 @@ public struct CorosyncProcess: Hashable, Sendable {
         return stat(path, &facts) == 0 ? Int(facts.st_size) : 0
     }
 
-    private static func pause() async throws(CorosyncProcessError) {
-        do { try await Task.sleep(for: .milliseconds(50)) } catch { throw .cancelled }
+    private static let pollInterval = Duration.milliseconds(50)
+
+    /// - Returns: False after the deadline.
+    private func waitUntil(isRunning: Bool, _ deadline: ContinuousClock.Instant) async throws(CorosyncProcessError) -> Bool {
+        let isReached = try await poll(within: deadline - .now, every: Self.pollInterval) { () throws(CorosyncProcessError) in
+            try (state() != .stopped) == isRunning
+        }
+        guard isReached || !Task.isCancelled else { throw .cancelled }
+        return isReached
     }
 
     private static func run(_ words: [String], within limit: Duration) async throws(CorosyncProcessError) -> (Int32, String) {

@@ -41,23 +41,24 @@ actor LibraryConnection<Handle: Sendable> {
     ) async throws(CorosyncError) -> Success {
         // A handle that was kept may be of a Corosync that is gone: that is found out by using it, once.
         var mayBeStale = handle != nil
-        while true {
+        let result = try await poll(within: deadline - .now, every: .milliseconds(5)) { () async throws(CorosyncError) -> Success? in
             let open = try await opened(limit: limit, until: deadline)
             do throws(CorosyncError) {
                 return try body(open)
             } catch {
                 guard error.endsConnection else {
                     guard case .refused(_, .tryAgain) = error else { throw error }
-                    guard ContinuousClock.now < deadline else { throw .busy(call: call, after: limit) }
-                    do { try await Task.sleep(for: .milliseconds(5)) } catch { throw .cancelled(call: call) }
-                    continue
+                    return nil
                 }
                 finalize(open)
                 handle = nil
                 guard mayBeStale else { throw error }
                 mayBeStale = false
+                return nil
             }
         }
+        guard let result else { throw Task.isCancelled ? .cancelled(call: call) : .busy(call: call, after: limit) }
+        return result
     }
 
     private func opened(limit: Duration, until deadline: ContinuousClock.Instant) async throws(CorosyncError) -> Handle {

@@ -1,4 +1,5 @@
 import CBlockDevice
+import Executors
 import Foundation
 import Glibc
 import SCSI
@@ -101,11 +102,12 @@ struct NVMeWork: Sendable {
     /// The kernel chooses the path, but does not repeat a command when that one fails.
     private func run(_ command: NVMeCommand) throws(Failure) -> (reply: SCSIReply, data: [UInt8]) {
         var reason = ""
-        repeat {
+        let result = pollBlocking(until: end, every: .milliseconds(50)) { () -> (reply: SCSIReply, data: [UInt8])? in
             for path in disk.paths { do throws(PathFailure) { return try send(command, to: path) } catch { reason = error.reason } }
-            usleep(50_000)
-        } while ContinuousClock.now < end
-        throw .lost(reason)
+            return nil
+        }
+        guard let result else { throw .lost(reason) }
+        return result
     }
 
     private struct PathFailure: Error { var reason: String }

@@ -33,10 +33,6 @@ struct KernelDevice: Sendable {
                 }
             } catch { return "\(path) does not exist, and \(modprobe) cannot be run; install the package kmod" }
         }
-        let deadline = ContinuousClock.now + udevTimeout
-        while let problem = problem(for: user) {
-            guard ContinuousClock.now < deadline, await pause(for: .milliseconds(100)) else { return problem }
-        }
-        return nil
+        return await poll(within: udevTimeout, every: .milliseconds(100)) { problem(for: user) == nil } ? nil : problem(for: user)
     }
 }

@@ -77,13 +77,7 @@ public struct MachineProcess: Sendable {
     ///
     /// - Returns: whether it has ended.
     public func hasEnded(within limit: Duration) async -> Bool {
-        await withTaskGroup(of: Void.self) { group in
-            group.addTask { await waitForEnd() }
-            // Ends early only when it is cancelled, and then there is nothing left to wait for.
-            group.addTask { await pause(for: limit) }
-            await group.next()
-            group.cancelAll()
-        }
+        await withTimeout(limit) { [self] in await waitForEnd() }
         return hasEnded
     }
 

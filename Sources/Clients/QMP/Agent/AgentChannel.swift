@@ -1,3 +1,4 @@
+import Executors
 import Synchronization
 
 /// Gives commands priority over queries on the channel of a guest agent.
@@ -12,6 +13,7 @@ struct AgentChannel {
     }
 
     private static let uses = Mutex<[String: Use]>([:])
+    private static let queryEnds = Broadcast()
     let socketPath: String
 
     private func update<Value: Sendable>(_ change: (inout Use) -> Value) -> Value {
@@ -26,9 +28,7 @@ struct AgentChannel {
     /// Blocks new queries until ``endCommand()``, and waits for the one in progress, which has its own timeout.
     func beginCommand() async {
         update { $0.commands += 1 }
-        while update({ $0.isQuerying }) {
-            do { try await Task.sleep(for: .milliseconds(10)) } catch { return }
-        }
+        await Self.queryEnds.wait(within: nil) { update { !$0.isQuerying } }
     }
 
     func endCommand() { update { $0.commands -= 1 } }
@@ -45,7 +45,10 @@ struct AgentChannel {
         }
     }
 
-    func endQueries() { update { $0.isQuerying = false } }
+    func endQueries() {
+        update { $0.isQuerying = false }
+        Self.queryEnds.signal()
+    }
 
     var hasWaitingCommand: Bool { update { $0.commands > 0 } }
 }

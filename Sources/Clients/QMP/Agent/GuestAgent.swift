@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import Glibc
 
@@ -206,12 +207,11 @@ public struct GuestAgent: ~Copyable {
         var (line, received): ([UInt8], Int) = ([], 0)
         var buffer = [UInt8](repeating: 0, count: 1_024)
         while ContinuousClock.now < end, received < byteLimit, lineCount < Self.lineLimit {
-            let count = read(descriptor, &buffer, buffer.count)
-            guard count > 0 else {
-                guard count < 0, errno == EAGAIN || errno == EINTR else { return nil }
-                do { try await Task.sleep(for: .milliseconds(10)) } catch { return nil }
-                continue
+            let count = await poll(within: end - .now, every: .milliseconds(10)) { () -> Int? in
+                let count = read(descriptor, &buffer, buffer.count)
+                return count < 0 && (errno == EAGAIN || errno == EINTR) ? nil : count
             }
+            guard let count, count > 0 else { return nil }
             received += count
             for byte in buffer.prefix(count) {
                 switch byte {

@@ -1,3 +1,4 @@
+import Executors
 import Logging
 import NIOCore
 import NIOPosix
@@ -35,21 +36,20 @@ extension QMPClient {
     private static func open(
         _ path: String, within deadline: Duration, until end: ContinuousClock.Instant
     ) async throws(QMPError) -> CInt {
-        var pause = Duration.milliseconds(2)
-        while true {
-            do throws(MonitorSocket.Failure) {
+        var pause = Duration.milliseconds(1)
+        do throws(MonitorSocket.Failure) {
+            return try await retry(within: end - .now, every: pause) { () throws(MonitorSocket.Failure) in
+                pause = min(pause * 2, .milliseconds(50))
                 return try MonitorSocket.open(path)
-            } catch {
-                switch error {
-                case .final(let code): throw .cannotConnect(socketPath: path, .system(errno: code))
-                case .notYet(let code):
-                    guard ContinuousClock.now.advanced(by: pause) < end else {
-                        throw .cannotConnect(socketPath: path, .noListener(within: deadline, errno: code))
-                    }
-                }
+            } if: {
+                if case .notYet = $0 { true } else { false }
             }
-            do { try await Task.sleep(for: pause) } catch { throw .cancelled(command: "connecting to \(path)") }
-            pause = min(pause * 2, .milliseconds(50))
+        } catch {
+            switch error {
+            case .final(let code): throw .cannotConnect(socketPath: path, .system(errno: code))
+            case .notYet where Task.isCancelled: throw .cancelled(command: "connecting to \(path)")
+            case .notYet(let code): throw .cannotConnect(socketPath: path, .noListener(within: deadline, errno: code))
+            }
         }
     }
 

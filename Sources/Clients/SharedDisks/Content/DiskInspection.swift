@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 
 /// What is on a disk, read from both ends and from where our header would be.
@@ -21,13 +22,12 @@ struct DiskInspection: Sendable {
     /// Looks again when the metadata of a volume seems damaged: a reader that meets the coordinator in the middle of a write can find both
     /// copies unreadable, and a moment later it cannot.
     static func inspectAtRest(_ disk: SharedDisk) async throws(SharedDiskError) -> DiskInspection {
-        var inspection = try await inspect(disk)
-        for _ in 0..<3 {
-            guard case .damaged = inspection.content else { break }
-            do { try await Task.sleep(for: .milliseconds(50)) } catch { break }
-            inspection = try await inspect(disk)
+        var inspections: [DiskInspection] = []
+        try await poll(within: nil, every: .milliseconds(50)) { () async throws(SharedDiskError) -> Bool in
+            inspections.append(try await inspect(disk))
+            return if case .damaged? = inspections.last?.content { inspections.count == 4 } else { true }
         }
-        return inspection
+        return inspections[inspections.count - 1]
     }
 
     static func inspect(_ disk: SharedDisk) async throws(SharedDiskError) -> DiskInspection {

@@ -1,5 +1,6 @@
 import ClusterModel
 import Dispatch
+import Executors
 import Foundation
 import SCSI
 import Synchronization
@@ -300,26 +301,17 @@ private final class SerialWork: Sendable {
     func run<Value: Sendable>(
         within limit: Duration, _ body: @escaping @Sendable () throws(WitnessError) -> Value
     ) async throws(WitnessError) -> Value {
-        let result: Result<Value, WitnessError> = await withCheckedContinuation { continuation in
-            let once = Once<Result<Value, WitnessError>> { continuation.resume(returning: $0) }
-            queue.async {
-                // Whoever asked has been told that it did not happen in time; it must not happen any later than that either.
-                guard once.isOpen else { return }
-                once.give(Result { () throws(WitnessError) in try body() })
+        let end = ContinuousClock.now + limit
+        // A separate task, because a canceled caller must still learn the outcome of its write.
+        let waiting = Task { [queue] () -> Result<Value, WitnessError>? in
+            await firstResult(within: limit) { finish in
+                // The caller has been told that the work did not happen in time, so it must not begin later.
+                queue.async { if .now < end { finish(Result(catching: body)) } }
             }
-            let seconds = Double(limit.components.seconds) + Double(limit.components.attoseconds) / 1e18
-            DispatchQueue.global().asyncAfter(deadline: .now() + seconds) { [path] in
-                once.give(.failure(.share(path: path, "it did not respond within \(limit). Check the file server and the network")))
-            }
+        }
+        guard let result = await waiting.value else {
+            throw .share(path: path, "it did not respond within \(limit). Check the file server and the network")
         }
         return try result.get()
     }
-}
-
-/// Lets the first of two answers through.
-private final class Once<Answer: Sendable>: Sendable {
-    private let body: Mutex<(@Sendable (Answer) -> Void)?>
-    init(_ body: @escaping @Sendable (Answer) -> Void) { self.body = Mutex(body) }
-    var isOpen: Bool { body.withLock { $0 != nil } }
-    func give(_ answer: Answer) { body.withLock { $0.take() }?(answer) }
 }

@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import SCSI
 
@@ -50,20 +51,17 @@ struct ShareLock: ~Copyable {
         var request = flock()
         request.l_type = Int16(changes ? F_WRLCK : F_RDLCK)
         request.l_whence = Int16(SEEK_SET)
-        let end = ContinuousClock.now + Self.patience
-        while fcntl(file, Self.setLock, &request) != 0 {
-            let number = errno
-            let isTaken = number == EAGAIN || number == EACCES
-            guard isTaken, ContinuousClock.now < end else {
-                close(file)
-                throw .share(
-                    path: path,
-                    isTaken
-                        ? "another node holds the lock. If that node is unresponsive, release its lock on the file server"
-                        : "it cannot be locked: \(String(cString: strerror(number))). The share must support file locking")
-            }
-            // Others hold it for milliseconds.
-            usleep(5_000)
+        // Other nodes hold the lock for milliseconds.
+        let code = pollBlocking(until: .now + Self.patience, every: .milliseconds(5)) { () -> Int32? in
+            guard fcntl(file, Self.setLock, &request) != 0 else { return 0 }
+            return errno == EAGAIN || errno == EACCES ? nil : errno
+        }
+        guard code == 0 else {
+            close(file)
+            throw .share(
+                path: path,
+                code.map { "it cannot be locked: \(String(cString: strerror($0))). The share must support file locking" }
+                    ?? "another node holds the lock. If that node is unresponsive, release its lock on the file server")
         }
         self.file = file
         self.path = path
