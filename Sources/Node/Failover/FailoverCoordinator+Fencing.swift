@@ -114,13 +114,11 @@ extension FailoverCoordinator {
     /// - Parameter isFinal: Nothing harder follows, so there is no need to try for a while.
     private func removeRegistration(of node: NodeID, isFinal: Bool) async throws -> String {
         let end = clock.now + Self.escalating
-        while true {
-            do {
-                guard let state = await log.stateToLead() else { throw FenceFailure("Another node is now the leader.") }
-                return try await removeRegistration(of: node, from: nil, state)
-            } catch {
-                guard !isFinal, clock.now < end, await clock.sleep(for: .milliseconds(500)) else { throw error }
-            }
+        return try await retry(within: nil, every: .milliseconds(500), clock: clock) {
+            guard let state = await log.stateToLead() else { throw FenceFailure("Another node is now the leader.") }
+            return try await removeRegistration(of: node, from: nil, state)
+        } if: { _ in
+            !isFinal && clock.now < end
         }
     }
 
@@ -158,19 +156,13 @@ extension FailoverCoordinator {
             throw FenceFailure("The node is no longer marked as failed, or another node is now the leader.")
         }
         logger.notice("powering off a failed node", metadata: ["node": "\(victim.name)", "agent": "\(device.agent)"])
-        let failure = await withTaskGroup(of: String?.self) { group in
-            group.addTask {
-                do { try await self.devices.powerOff(device) } catch { return "\(error)" }
-                return nil
-            }
+        let failure = await race { () -> String? in
+            do { try await self.devices.powerOff(device) } catch { return "\(error)" }
+            return nil
+        } against: {
             // Agents may wait before they act. One that is not to act any more is killed.
-            group.addTask {
-                while await self.isLost(node), await self.clock.sleep(for: .milliseconds(200)) {}
-                return "The node rejoined the cluster, or another node is now the leader."
-            }
-            let first = await group.next() ?? nil
-            group.cancelAll()
-            return first
+            await poll(within: nil, every: .milliseconds(200), clock: self.clock, until: { await !self.isLost(node) })
+            return "The node rejoined the cluster, or another node is now the leader."
         }
         guard let failure else { return "\(device.agent) on \(self.node) powered off the node, and the fence device confirmed it." }
         let advice = "\(failure) Test the fence device with: apus node fencing \(victim.name) --test"

@@ -44,16 +44,11 @@ private struct APINodes: ClusterNodes, NodeComponent {
     func waitForMigrations(_ ids: [UUID], from name: NodeName, within timeout: Duration) async throws(APIError) {
         let peer = name == node ? nil : try client(of: name, seconds: 5)
         do {
-            try await withThrowingTaskGroup(of: Void.self) { group in
-                group.addTask {
-                    for id in ids {
-                        let statuses = if let peer { try await peer.followMigration(id) } else { try await followLocal(id) }
-                        _ = try await statuses.first { $0.record != nil }
-                    }
+            try await withTimeout(timeout) {
+                for id in ids {
+                    let statuses = if let peer { try await peer.followMigration(id) } else { try await followLocal(id) }
+                    _ = try await statuses.first { $0.record != nil }
                 }
-                group.addTask { await pause(for: timeout) }
-                defer { group.cancelAll() }
-                try await group.next()
             }
         } catch { throw error as? APIError ?? self.error(.unreachable, "Cannot follow the migrations of \(name): \(error)") }
     }

@@ -13,13 +13,15 @@ extension FailoverCoordinator {
     /// - Returns: Why it is to be fenced now; nil if it is no longer lost or another node leads.
     func awaitReasonToFence(_ id: NodeID) async -> LostNodeAssessment.FenceReason? {
         var others: (facts: [NodeID: NodeFacts], askedAt: Duration)?
-        while let state = await log.stateToLead(), let node = state.nodes[id], node.presence == .lost {
+        var (reason, isLasting) = (LostNodeAssessment.FenceReason?.none, false)
+        await poll(within: nil, every: .milliseconds(isLasting ? 250 : 10), clock: clock) { () -> Bool in
+            guard let state = await log.stateToLead(), let node = state.nodes[id], node.presence == .lost else { return true }
             let disks = await heartbeats.volumes(of: id, in: state)
             var facts = LostNodeAssessment.Facts(observations: await heartbeats.observations(of: id, on: disks))
             let now = clock.now
             let unread = zip(disks, facts.observations).filter { $1.map { now - $0.readAt > HeartbeatTiming.timeout } ?? true }.map(\.0)
             // Asking the other nodes takes time, which a plain failover must not wait for.
-            let isLasting = fences[id].map { clock.now - $0.goneSince > HeartbeatTiming.timeout * 2 } ?? false
+            isLasting = fences[id].map { clock.now - $0.goneSince > HeartbeatTiming.timeout * 2 } ?? false
             if isLasting, facts.condition == .networkLost || !unread.isEmpty {
                 if others.map({ now - $0.askedAt >= .seconds(1) }) ?? true { others = (await self.facts(state), now) }
                 let survivors = others?.facts.values.map(\.self) ?? []
@@ -40,10 +42,10 @@ extension FailoverCoordinator {
             fences[id]?.assessment = assessment
             // If this does not become an entry, the next round proposes it again.
             if let command = next.command { _ = await log.submit(command) }
-            if let reason = next.fence { return reason }
-            guard await clock.sleep(for: .milliseconds(isLasting ? 250 : 10)) else { break }
+            reason = next.fence
+            return reason != nil
         }
-        return nil
+        return reason
     }
 
     /// For how long a node has been unable to feed its watchdog; nil if that is not known.

@@ -75,12 +75,16 @@ package actor FailoverCoordinator {
     package func run() async {
         await withDiscardingTaskGroup { group in
             // A step that failed may succeed later without any change of the configuration.
-            group.addTask { repeat { self.changes.put(()) } while await self.clock.sleep(about: .seconds(1)) }
+            group.addTask { for await _ in ticks(every: .seconds(1), startsNow: true, clock: self.clock) { self.changes.put(()) } }
             group.addTask { await self.heartbeats.run() }
             // Maintenance asks the nodes, and one that has just died does not answer. Its VMs must not wait for that.
             group.addTask { for await _ in self.maintenance { await self.maintainNodes() } }
-            group.addTask { repeat { self.maintenance.put(()) } while await self.clock.sleep(about: .milliseconds(500)) }
-            group.addTask { repeat { await self.reassignReleasedVMs() } while await self.clock.sleep(about: .milliseconds(250)) }
+            group.addTask {
+                for await _ in ticks(every: .milliseconds(500), startsNow: true, clock: self.clock) { self.maintenance.put(()) }
+            }
+            group.addTask {
+                for await _ in ticks(every: .milliseconds(250), startsNow: true, clock: self.clock) { await self.reassignReleasedVMs() }
+            }
             for await _ in changes { await failOver(in: &group) }
         }
     }
@@ -215,12 +219,12 @@ package actor FailoverCoordinator {
 
     /// After a change of the ring a node compares first what runs there, which takes it a moment.
     private func facts(of node: NodeName) async -> NodeFacts? {
-        let end = clock.now + .seconds(2)
-        while let facts = try? await nodes.facts(of: node) {
-            if facts.isCompared != false { return facts }
-            guard clock.now < end, await clock.sleep(for: .milliseconds(20)) else { return nil }
+        var facts: NodeFacts?
+        let isFinal = await poll(within: .seconds(2), every: .milliseconds(20), clock: clock) { () -> Bool in
+            facts = try? await nodes.facts(of: node)
+            return facts?.isCompared != false
         }
-        return nil
+        return isFinal ? facts : nil
     }
 
     // MARK: Reservations

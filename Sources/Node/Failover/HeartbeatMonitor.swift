@@ -38,13 +38,13 @@ actor HeartbeatMonitor: StorageHeartbeats {
     /// Runs until it is cancelled.
     func run() async {
         await withDiscardingTaskGroup { group in
-            repeat {
+            for await _ in ticks(every: HeartbeatTiming.interval, startsNow: true) {
                 let view = await context.engine.view
                 if let view, view.isRingInDoubt { group.addTask { await self.peerLease.renewIfNeeded(in: view.state) } }
                 watched = nodesToWatch(in: view)
                 observations = observations.filter { watched[$0.key] != nil }
                 for disk in watched.keys where active.insert(disk).inserted { group.addTask { await self.watch(disk) } }
-            } while await pause(about: HeartbeatTiming.interval)
+            }
         }
     }
 

@@ -240,7 +240,7 @@ public actor HeartbeatAgent {
         // The first answer only opens the connection.
         _ = await quorum.hasQuorum()
         var rounds = 0
-        while await pause(for: HeartbeatTiming.interval) {
+        for await _ in ticks(every: HeartbeatTiming.interval, isExact: true) {
             rounds += 1
             guard !isServiceActive || rounds.isMultiple(of: 20) else { continue }
             isQuorate = await quorum.hasQuorum()

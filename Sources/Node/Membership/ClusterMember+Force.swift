@@ -47,23 +47,16 @@ extension ClusterMember {
     private func takeWitness() async -> Bool {
         guard let witnessPort else { return false }
         witnessPort.force()
-        let end = ContinuousClock.now + Self.takeoverLimit
         var troubledSince: ContinuousClock.Instant?
-        while ContinuousClock.now < end, !Task.isCancelled, self.witnessPort != nil {
-            if standing.log.isOpen { return true }
+        let isOpen = await poll(within: Self.takeoverLimit, every: .milliseconds(50)) { () -> Bool? in
+            if standing.log.isOpen || self.witnessPort == nil { return standing.log.isOpen }
             // Its vote is counted, and it is not enough; or it has none. It is taken all the same, in the background.
             if case .waitingForMajority(_, _, _, _, witnessMissing: false) = standing.log.phase { return false }
-            if standing.witnessProblem == nil {
-                troubledSince = nil
-            } else if let since = troubledSince {
-                if ContinuousClock.now - since > Self.unreachableAfter { return false }
-            } else {
-                troubledSince = .now
-            }
-            // Ends early when cancelled, which the loop's condition sees.
-            await pause(for: .milliseconds(50))
+            troubledSince = standing.witnessProblem == nil ? nil : troubledSince ?? .now
+            if let troubledSince, .now - troubledSince > Self.unreachableAfter { return false }
+            return nil
         }
-        return standing.log.isOpen
+        return isOpen ?? standing.log.isOpen
     }
 
     /// What this replica had stored and the cluster went on without: told in the node's log now, and in the history as soon as

@@ -11,12 +11,9 @@ extension ClusterMember {
     /// Joins the group whenever Corosync is there, and tells the log what comes from it.
     func followGroup() async {
         var complaint: CorosyncError?
-        while !Task.isCancelled {
-            guard standing.isRingDecided else {
-                // What is asked earlier keeps Corosync busy with nothing (decision 0007). Ends early when cancelled.
-                await pause(for: .milliseconds(50))
-                continue
-            }
+        for await _ in ticks(every: .milliseconds(200), startsNow: true) {
+            // What is asked earlier keeps Corosync busy with nothing (decision 0007).
+            guard await poll(within: nil, every: .milliseconds(50), until: { standing.isRingDecided }) else { return }
             do throws(CorosyncError) {
                 let group = try await ProcessGroup.join(Self.groupName, on: executor, within: .seconds(3))
                 complaint = nil
@@ -28,7 +25,6 @@ extension ClusterMember {
                 corosync(problem: "\(error)")
             }
             left()
-            await pause(for: .milliseconds(200))
         }
     }
 

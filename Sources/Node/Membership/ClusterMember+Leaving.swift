@@ -23,10 +23,16 @@ extension ClusterMember {
     /// - Returns: False when the others would be left without a majority. This node takes part as before then.
     func takeLeave(isForGood: Bool, reason: String) async -> Bool {
         isLeaving = true
+        // A separate task, because a service that stops must still hand over its vote. The limits end the task.
+        isLeaving = await Task { await leave(isForGood: isForGood, reason: reason) }.value == true
+        return isLeaving
+    }
+
+    private func leave(isForGood: Bool, reason: String) async -> Bool? {
         let start = ContinuousClock.now
         var quorateAt = start
         var settledSince: ContinuousClock.Instant?
-        while true {
+        return await poll(within: nil, every: .milliseconds(100)) { () -> Bool? in
             let now = ContinuousClock.now
             if standing.mayAct { quorateAt = now }
             guard now - quorateAt < Self.countLimit else { return true }
@@ -42,18 +48,14 @@ extension ClusterMember {
             } else {
                 settledSince = nil
             }
-            if now - start >= Self.leaveLimit {
-                isLeaving = false
-                return false
-            }
+            if now - start >= Self.leaveLimit { return false }
             if standing.mayAct, case .order(let command) = step {
                 do throws(MembershipError) { _ = try await propose(command) } catch {
                     // The leader looks after the votes too, and may have been first.
                     logger.debug("a step of leaving the cluster failed", metadata: ["reason": "\(error)"])
                 }
             }
-            // Ends early when cancelled, and the limits end the loop.
-            await pause(for: .milliseconds(100))
+            return nil
         }
     }
 }

@@ -12,7 +12,7 @@ extension ClusterMember {
 
     /// Connects whenever Corosync is there.
     func followQuorum() async {
-        while !Task.isCancelled {
+        for await _ in ticks(every: .milliseconds(200), startsNow: true) {
             do throws(CorosyncError) {
                 let votequorum = try await Votequorum.connect(within: .seconds(3))
                 self.votequorum = votequorum
@@ -26,7 +26,6 @@ extension ClusterMember {
                 corosync(problem: "\(error)")
             }
             ringLost()
-            await pause(for: .milliseconds(200))
         }
     }
 
@@ -129,10 +128,12 @@ extension ClusterMember {
     /// Keeps the token moving for up to 100 ms after a vote. Corosync continues to synchronize a ring only when the token arrives, and the
     /// token has come to rest for 180 ms while Corosync waited for the vote.
     private func hastenDecision(of ring: RingID, with votequorum: Votequorum) async throws(CorosyncError) {
-        for _ in 0..<20 {
-            guard !standing.isRingDecided, currentRing == ring else { return }
+        var count = 0
+        try await poll(within: nil, every: .milliseconds(5)) { () async throws(CorosyncError) -> Bool in
+            guard count < 20, !standing.isRingDecided, currentRing == ring else { return true }
+            count += 1
             try await votequorum.wakeToken(device: CorosyncConfiguration.deviceModel)
-            guard await pause(for: .milliseconds(5)) else { return }
+            return false
         }
     }
 

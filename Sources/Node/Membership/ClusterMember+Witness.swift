@@ -8,7 +8,7 @@ import Logging
 /// The witness: opened as the configuration says, replaced when that changes.
 extension ClusterMember {
     func followWitness() async {
-        while !Task.isCancelled {
+        for await _ in ticks(every: .milliseconds(500), startsNow: true) {
             let wanted = configuration.witness
             if wanted.witness != .none, mayUseWitness {
                 do {
@@ -17,7 +17,6 @@ extension ClusterMember {
             } else {
                 report(problem: nil)
             }
-            await pause(about: .milliseconds(500))
         }
     }
 
@@ -191,9 +190,9 @@ extension ClusterMember {
     /// so as they join, within seconds.
     fileprivate func hearWhoUnderstands() async {
         let limit = Duration.milliseconds(ClusterState.clearTextDelay)
-        let end = ContinuousClock.now + limit
-        while !isWitnessSealed, !Task.isCancelled, ContinuousClock.now < end, configuration.isYounger(than: limit, at: WallTime(Date())),
-            configuration.nodes.keys.contains(where: { levels[$0] == nil })
-        { await pause(for: .milliseconds(50)) }
+        await poll(within: limit, every: .milliseconds(50)) { () -> Bool in
+            isWitnessSealed || !configuration.isYounger(than: limit, at: WallTime(Date()))
+                || configuration.nodes.keys.allSatisfy { levels[$0] != nil }
+        }
     }
 }

@@ -151,7 +151,7 @@ public actor MemberRunner: ConfigurationSource {
     /// A key that every member has, and nobody else; nil while the engine does not run here, or the key cannot be read.
     public func key(for use: String) async -> [UInt8]? { try? await member?.key(for: use) }
 
-    /// What is seen of another node; nil while the engine does not run here.
+    /// What is seen of another node; nil while the engine does not run here, or if the task was canceled.
     public func signsOfLife(of node: NodeID) async -> SignsOfLife? { await member?.signsOfLife(of: node) }
 
     /// Takes the right to write to the witness disk from a node that was evicted.

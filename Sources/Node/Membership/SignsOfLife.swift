@@ -57,13 +57,13 @@ extension ClusterMember {
     private static let lookingTime = Duration.seconds(8)
 
     /// Looks for a node until nothing was seen of it for some seconds, or it is certain that it lives.
-    func signsOfLife(of node: NodeID) async -> SignsOfLife {
+    func signsOfLife(of node: NodeID) async -> SignsOfLife? {
         let end = ContinuousClock.now + Self.lookingTime
         var quietSince = ContinuousClock.now
         var last = await heartbeat(of: node)
-        while true {
-            // Ends early when cancelled, and the limits end the loop.
-            await pause(for: .milliseconds(300))
+        let interval = Duration.milliseconds(300)
+        guard await pause(for: interval) else { return nil }
+        return await poll(within: nil, every: interval) { () -> SignsOfLife? in
             let beat = await heartbeat(of: node)
             // Corosync that cannot be asked says nothing about the node.
             let links = try? await control.links(to: [CorosyncNodeID(rawValue: UInt32(node.rawValue))])
@@ -73,7 +73,7 @@ extension ClusterMember {
             last = beat
             let now = ContinuousClock.now
             if signs.proof != nil { quietSince = now }
-            if now - quietSince >= Self.quietTime || now >= end && signs.proof != nil { return signs }
+            return now - quietSince >= Self.quietTime || now >= end && signs.proof != nil ? signs : nil
         }
     }
 
@@ -98,12 +98,6 @@ extension ClusterMember {
     /// - Returns: Whether there is a witness that could be fenced.
     func expelFromWitness(_ node: NodeID) async throws -> Bool {
         // A holder that is silent loses the witness within some seconds.
-        let end = ContinuousClock.now + .seconds(8)
-        while true {
-            do { return try await witnessPort?.expel(node) ?? false } catch {
-                guard ContinuousClock.now < end else { throw error }
-                try await Task.sleep(for: .milliseconds(500))
-            }
-        }
+        try await retry(within: .seconds(8), every: .milliseconds(500)) { try await witnessPort?.expel(node) ?? false }
     }
 }

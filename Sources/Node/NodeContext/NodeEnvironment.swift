@@ -64,14 +64,12 @@ extension NodeComponent {
     /// Waits a moment where the answer is about to be yes: a cluster that was just formed, or a node that came or went.
     package nonisolated func requireQuorum(to doing: String) async throws(APIError) {
         try registry.requireCluster()
-        let end = ContinuousClock.now + .seconds(3)
-        while !gate.mayStart {
-            guard ContinuousClock.now < end, await isDeciding, await pause(for: .milliseconds(50)) else {
-                throw error(
-                    .refused,
-                    "\(node) cannot \(doing): its cluster partition has no quorum, or quorum is still being established. See: "
-                        + "apus cluster status")
-            }
+        await poll(within: .seconds(3), every: .milliseconds(50)) { () -> Bool in gate.mayStart ? true : await !isDeciding }
+        guard gate.mayStart else {
+            throw error(
+                .refused,
+                "\(node) cannot \(doing): its cluster partition has no quorum, or quorum is still being established. See: "
+                    + "apus cluster status")
         }
     }
 

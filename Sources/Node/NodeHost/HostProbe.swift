@@ -20,7 +20,7 @@ package actor HostProbe {
     /// Runs the trials until it is canceled.
     package func run() async {
         trials.start(revision: check.qemuRevision, at: .now)
-        while await pause(about: .seconds(5)) {
+        for await _ in ticks(every: .seconds(5)) {
             for facility in trials.due(among: needed, revision: check.qemuRevision, at: .now) {
                 let fault = await check.trial(of: facility)
                 trials.record(fault, of: facility, at: .now)

@@ -28,7 +28,7 @@ package struct HypervisorMonitor: Sendable {
         var logged: Hypervisor.Status?
         var isFailureRecorded = false
         var (backoff, nextProbe) = (Self.checkInterval, ContinuousClock.now + Self.checkInterval)
-        repeat {
+        for await _ in ticks(every: Self.checkInterval, startsNow: true) {
             if !hypervisor.needsRefresh {
                 backoff = Self.checkInterval
             } else if ContinuousClock.now >= nextProbe {
@@ -43,7 +43,7 @@ package struct HypervisorMonitor: Sendable {
             if status != logged { log(status) }
             logged = status
             if isFailureRecorded != (status.problem != nil), await recordEvent(problem: status.problem) { isFailureRecorded.toggle() }
-        } while await pause(about: Self.checkInterval)
+        }
     }
 
     private func log(_ status: Hypervisor.Status) {

@@ -58,9 +58,7 @@ package struct WatchdogProcess: Sendable {
     package func disarm() async {
         guard process != nil else { return }
         do { try folder.orderDisarming() } catch { return logger.error("failed to disarm the watchdog", metadata: ["reason": "\(error)"]) }
-        let end = ContinuousClock.now + .seconds(5)
-        while process != nil, ContinuousClock.now < end, await pause(for: .milliseconds(50)) {}
-        if process == nil {
+        if await poll(within: .seconds(5), every: .milliseconds(50), until: { process == nil }) {
             logger.notice("the watchdog is disarmed")
         } else {
             logger.error("failed to disarm the watchdog: its process did not exit", metadata: ["log": "\(folder.log)"])

@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import DiskImages
 import Dispatch
+import Executors
 import Foundation
 import Logging
 import Synchronization
@@ -17,7 +18,7 @@ final class AuditLog: Sendable {
     private let queue = DispatchQueue(label: "apus.audit-log")
     private let pending = Mutex<[AuditRecord]>([])
     /// How long a record waits for others. A write for each request would take a tenth of the CPU time of a small request.
-    private static let batchDelay = DispatchTimeInterval.milliseconds(20)
+    private static let batchDelay = Duration.milliseconds(20)
     private static let newline = UInt8(ascii: "\n")
 
     /// - Parameter fileBytes: The size at which the current file replaces the previous one.
@@ -30,7 +31,7 @@ final class AuditLog: Sendable {
             records.append(record)
             return records.count == 1
         }
-        if isFirst { queue.asyncAfter(deadline: .now() + Self.batchDelay) { self.writePending() } }
+        if isFirst { _ = SharedTimer(at: .now + Self.batchDelay) { self.queue.async { self.writePending() } } }
     }
 
     /// Waits for the pending writes.

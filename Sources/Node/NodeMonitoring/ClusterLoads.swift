@@ -52,10 +52,9 @@ actor ClusterLoads: NodeComponent {
 
     /// Until cancelled.
     func measureForever() async {
-        while !Task.isCancelled {
+        for await _ in ticks(every: LoadMeter.interval, startsNow: true) {
             await meter.measure(machines.measuredMachines, storage.status?.exports)
             await keep()
-            await pause(about: LoadMeter.interval)
         }
         await archive.record(means.values, at: Date())
         await memoryArchive.record(memoryMeans.values, at: Date())

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import DiskImages
+import Executors
 import Foundation
 import Membership
 import NodeContext
@@ -14,21 +15,24 @@ extension MonitoringService {
     func recover(_ goal: TaskGoal, as job: Job) async throws -> any Sendable {
         var deadline = ContinuousClock.now + Self.recoveryTimeout
         var result = "The result is unknown because \(node) has no quorum. See: apus cluster status"
-        while ContinuousClock.now < deadline {
-            try await Task.sleep(for: .milliseconds(500))
+        try await Task.sleep(for: .milliseconds(500))
+        let reply = try await poll(within: nil, every: .milliseconds(500)) { () -> (any Sendable)? in
             do {
                 switch try await outcome(of: goal) {
                 case .reached(let message):
                     job.update { $0.step = message }
-                    return try await response(for: goal)
+                    return .some(try await response(for: goal))
                 case .missed(let message): (result, deadline) = (message, .now)
                 case .unsettled(let message): (result, deadline) = (message, min(deadline, .now + Self.settlingTime))
                 case .running: deadline = .now + Self.recoveryTimeout
                 case nil: break
                 }
             } catch { result = "The result is unknown. \(error)" }
+            guard .now < deadline else { throw error(.failed, ClusterTask.interruption(on: node, result: result)) }
+            return nil
         }
-        throw error(.failed, ClusterTask.interruption(on: node, result: result))
+        guard let reply else { throw CancellationError() }
+        return reply
     }
 
     /// Returns nil while this node lacks the current configuration.

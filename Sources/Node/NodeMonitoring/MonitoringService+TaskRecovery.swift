@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Membership
 import NodeContext
@@ -47,9 +48,10 @@ extension MonitoringService {
     private func recover(_ task: ClusterTask) async throws -> any Sendable {
         let interruption = error(.failed, ClusterTask.interruption(on: node))
         var deadline = ContinuousClock.now + Self.recoveryTimeout
-        while ContinuousClock.now < deadline {
-            try await Task.sleep(for: .milliseconds(300))
-            guard let state = await currentState else { continue }
+        try await Task.sleep(for: .milliseconds(300))
+        let reply = try await poll(within: nil, every: .milliseconds(300)) { () -> (any Sendable)? in
+            guard .now < deadline else { throw interruption }
+            guard let state = await currentState else { return nil }
             do throws(APIError) {
                 switch try await verdict(for: task, in: state) {
                 case .done:
@@ -59,14 +61,16 @@ extension MonitoringService {
                             try await machines.discardMachine(deleted.machine.definition.id)
                         }
                     }
-                    return try await response(to: task, in: state)
+                    return .some(try await response(to: task, in: state))
                 case .running: deadline = .now + Self.recoveryTimeout
                 case .awaitingVM: break
                 case .interrupted: throw interruption
                 }
             } catch { guard [.unreachable, .timeout, .busy].contains(error.code) else { throw error } }
+            return nil
         }
-        throw interruption
+        guard let reply else { throw CancellationError() }
+        return reply
     }
 
     private func verdict(for task: ClusterTask, in state: ClusterState) async throws(APIError) -> InterruptedTask.Verdict {

@@ -49,7 +49,7 @@ extension MonitoringService {
         jobs.onChange { changed.yield() }
         await withTaskGroup(of: Void.self) { group in
             // Running jobs need regular readings for their rate.
-            group.addTask { while await pause(about: .seconds(5)) { changed.yield() } }
+            group.addTask { for await _ in ticks(every: .seconds(5)) { changed.yield() } }
             for await _ in changes {
                 // Batches the writes. A task is normally stored before its client receives the ID.
                 await pause(for: .milliseconds(300))

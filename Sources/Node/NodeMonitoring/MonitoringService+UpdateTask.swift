@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import NodeContext
 
@@ -27,18 +28,20 @@ extension MonitoringService {
     }
 
     private func awaitUpdate(_ job: Job) async throws {
-        while context?.member != nil {
-            try await Task.sleep(for: .milliseconds(500))
-            guard let state = await currentState else { continue }
-            guard let update = state.update, update.id == job.id else { break }
+        let unseen = error(.failed, "\(node) did not see the end of this update. Check the event log for the result.")
+        let isComplete = try await poll(within: nil, every: .milliseconds(500)) { () -> Bool in
+            guard context?.member != nil else { throw unseen }
+            guard let state = await currentState else { return false }
+            guard let update = state.update, update.id == job.id else { throw unseen }
             if update.isCanceled { job.markCanceled() }
             if let problem = update.problem { throw error(.failed, problem) }
-            guard let host = update.nodes.first else { return }
+            guard let host = update.nodes.first else { return true }
             job.report(
                 JobProgress(
                     step: "Updating \(state.name(of: host)), \(update.nodes.count - 1) more to follow",
                     fraction: update.isForSome == true ? nil : max(1 - Double(update.nodes.count) / Double(state.nodes.count), 0)))
+            return false
         }
-        throw error(.failed, "\(node) did not see the end of this update. Check the event log for the result.")
+        guard isComplete else { throw CancellationError() }
     }
 }

@@ -26,11 +26,11 @@ package actor UserService: ClusterComponent {
 
     /// Replicates local users and signed-out sessions while the node has quorum. Runs until it is canceled.
     package func run() async {
-        repeat {
+        for await _ in ticks(every: .seconds(1), startsNow: true) {
             guard await context.memberState().phase == .open, let state = await context.engine.configuration(), state.destroyedAt == nil
             else { continue }
             await bringLocalUsers(into: state)
             await tellEndedSessions()
-        } while await pause(about: .seconds(1))
+        }
     }
 }

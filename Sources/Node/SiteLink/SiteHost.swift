@@ -22,7 +22,7 @@ struct SiteHost: Sendable {
     }
 
     private func closeWhenUntrusted(_ channel: SiteChannel) async {
-        while await pause(about: .milliseconds(500)) {
+        for await _ in ticks(every: .milliseconds(500)) {
             guard let state = await state() else { continue }
             guard let site = state.site(channel.site.id) else {
                 return channel.connection.close(APIError(.forbidden, "The pairing with site \(channel.site.name) was removed."))

@@ -52,11 +52,7 @@ final class SiteServer: Sendable {
 
     /// Waits briefly, because each membership change interrupts quorum.
     private func waitForQuorum() async -> Bool {
-        let deadline = ContinuousClock.now + .seconds(2)
-        while await !host.isCurrent() {
-            guard ContinuousClock.now < deadline, await pause(for: .milliseconds(100)) else { return false }
-        }
-        return true
+        await poll(within: .seconds(2), every: .milliseconds(100)) { await host.isCurrent() }
     }
 
     private func handle(_ request: SiteProtocol.Request, on connection: SiteConnection) async throws {

@@ -36,14 +36,14 @@ extension MembershipService {
     private func cpuWarning(about newcomer: NodeName) async -> String? {
         guard let state = await context.engine.configuration(), !state.machines.isEmpty else { return nil }
         // The new node restarts its API with the cluster's certificate, and this node learns its address a moment later.
-        let deadline = ContinuousClock.now + .seconds(10)
         var failure = "its address is not known yet."
-        repeat {
-            do throws(APIError) {
-                if let peer = peers.client(of: newcomer, waiting: .seconds(5)) { return state.cpuWarning(about: try await peer.facts()) }
-            } catch { failure = error.message }
-            guard await pause(for: .milliseconds(200)) else { break }
-        } while ContinuousClock.now < deadline
+        let facts = await poll(within: .seconds(10), every: .milliseconds(200)) { () -> NodeFacts? in
+            do throws(APIError) { return try await peers.client(of: newcomer, waiting: .seconds(5))?.facts() } catch {
+                failure = error.message
+            }
+            return nil
+        }
+        if let facts { return state.cpuWarning(about: facts) }
         return "The CPU of \(newcomer) could not be checked: \(failure) Check the warnings of `apus cluster status`."
     }
 
@@ -119,10 +119,8 @@ extension MembershipService {
                 return "rotating the Corosync key"
             } catch { return "failed to rotate the Corosync key: \(error.message)" }
         }
-        let end = ContinuousClock.now + .seconds(10)
-        while await engine.configuration()?.areKeysDue == true {
-            guard ContinuousClock.now < end else { return "the coordinator will rotate the cluster keys as soon as possible" }
-            await pause(for: .milliseconds(200))
+        guard await engine.wait(within: .seconds(10), until: { await engine.configuration()?.areKeysDue != true }) else {
+            return "the coordinator will rotate the cluster keys as soon as possible"
         }
         return "cluster keys rotated, the nodes are renewing their certificates"
     }

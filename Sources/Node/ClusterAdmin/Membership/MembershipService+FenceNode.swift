@@ -26,12 +26,10 @@ extension MembershipService {
             var lastEvent = await engine.configuration()?.lastEventID ?? 0
             try await engine.propose(request, requestedBy: by)
             await report("fencing \(target)")
-            let deadline = ContinuousClock.now + Self.fenceTimeout
-            while ContinuousClock.now < deadline, await pause(for: .milliseconds(100)) {
-                guard let state = await engine.configuration() else { continue }
+            let fenced = try await engine.waitForState(within: Self.fenceTimeout) { state in
                 for event in state.history where event.id > lastEvent && event.node == node.id {
                     switch event.kind {
-                    case .nodeFenced, .nodeConfirmedOff: return "\(target) was fenced. Its VMs restart on other nodes."
+                    case .nodeFenced, .nodeConfirmedOff: return true
                     case .nodeUp: throw APIError(.failed, "\(target) rejoined the cluster before it was fenced. Its VMs stay on it.")
                     case .noted where event.severity == .error:
                         throw APIError(
@@ -42,8 +40,10 @@ extension MembershipService {
                     }
                 }
                 lastEvent = state.lastEventID
+                return false
             }
-            throw APIError(.timeout, "\(target) is not fenced yet. The cluster keeps trying. See: apus events")
+            guard fenced != nil else { throw APIError(.timeout, "\(target) is not fenced yet. The cluster keeps trying. See: apus events") }
+            return "\(target) was fenced. Its VMs restart on other nodes."
         }
     }
 }

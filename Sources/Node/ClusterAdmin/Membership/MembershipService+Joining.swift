@@ -94,7 +94,7 @@ extension MembershipService: JoiningHost {
     /// Starts the engine of a member, again when that failed, and lets go of joins that nobody goes on with. Until cancelled.
     package func run() async {
         await resumeCreation()
-        while !Task.isCancelled {
+        for await _ in ticks(every: .seconds(1), startsNow: true) {
             do throws(APIError) {
                 try await engineGate.run { () async throws(APIError) in try await self.keepEngineRunning() }
                 context.startProblem = nil
@@ -106,8 +106,6 @@ extension MembershipService: JoiningHost {
             }
             await (try? context.joinHandler)?.lookAfter()
             await lookAfterMembership()
-            // Ends early when the service stops, which the loop's condition sees.
-            await pause(about: .seconds(1))
         }
     }
 

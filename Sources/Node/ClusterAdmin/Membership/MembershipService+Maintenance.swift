@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Executors
 import Foundation
 import Logging
 import Membership
@@ -42,8 +43,7 @@ extension MembershipService {
         var last = initial.lastEventID
         let timeout = ShutdownOrder.limit + .seconds(300)
         var (running, advancedAt, checkedAt) = ([String: String](), ContinuousClock.now, ContinuousClock.now)
-        while true {
-            try await Task.sleep(for: .milliseconds(200))
+        let isComplete = try await poll(within: nil, every: .milliseconds(200)) { () -> Bool in
             if checkedAt.duration(to: .now) > .seconds(10) {
                 // The note of a VM contains the progress of its save.
                 let vms = try await machines.machines().filter { $0.processID != nil }
@@ -57,7 +57,7 @@ extension MembershipService {
                         "The shutdown made no progress for \(timeout.components.seconds / 60) minutes.\(names) See: apus cluster status")
                 }
             }
-            guard let state = await engine.configuration() else { continue }
+            guard let state = await engine.configuration() else { return false }
             for event in state.history where event.id > last {
                 last = event.id
                 if event.kind == .nodePaused || event.kind == .noted { await report(event.sentence) }
@@ -67,13 +67,13 @@ extension MembershipService {
                 throw APIError(.refused, "\(resumed) was resumed before all VMs had stopped.")
             }
             // A later pause or drain of a node replaces its shutdown. Below level 5, the log does not mark a node that was paused before.
-            if state.hasLevel(5), !ClusterShutdown.isInProgress(in: state) {
-                try await request(state)
-            } else if up.allSatisfy({ $0.service == .paused }) {
-                return "All VMs are stopped. You can power off the hosts. The VMs start again when their nodes rejoin the cluster. "
-                    + "If the hosts stay on, run for each node: apus node resume NODE"
-            }
+            guard state.hasLevel(5), !ClusterShutdown.isInProgress(in: state) else { return up.allSatisfy { $0.service == .paused } }
+            try await request(state)
+            return false
         }
+        guard isComplete else { throw CancellationError() }
+        return "All VMs are stopped. You can power off the hosts. The VMs start again when their nodes rejoin the cluster. "
+            + "If the hosts stay on, run for each node: apus node resume NODE"
     }
 
     /// For the end of this service: when the node was drained because its host goes off, the others go on at once, without finding out by themselves.

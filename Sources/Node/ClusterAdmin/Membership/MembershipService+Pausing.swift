@@ -77,12 +77,9 @@ extension MembershipService {
         let endsDraining = runningChanges.contains { $0.kind == .drainNode && $0.subject == target.rawValue }
         if endsDraining {
             let end = ContinuousClock.now + .seconds(5)
-            while await engine.configuration()?.nodes[node.id]?.service == .active, ContinuousClock.now < end,
-                await pause(for: .milliseconds(20))
-            {}
+            await engine.waitForState(within: end - .now) { $0.nodes[node.id]?.service != .active }
             try await engine.propose(resume, requestedBy: by)
-            while runningChanges.contains(where: { $0.kind == .drainNode }), ContinuousClock.now < end, await pause(for: .milliseconds(20))
-            {}
+            await poll(within: end - .now, every: .milliseconds(20)) { !runningChanges.contains { $0.kind == .drainNode } }
         }
         return try await begin(.resumeNode, of: target.rawValue, goal: .resumed(name: target)) { report in
             if !endsDraining { try await engine.propose(resume, requestedBy: by) }

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Executors
 import Foundation
 import Membership
 import NodeContext
@@ -152,30 +153,22 @@ extension MembershipService {
     /// The votes, and Corosync's count of them, follow a setting step by step; until then a report would tell of what was. Where nodes are
     /// missing they may not follow before those are back.
     private func votesFollow(within limit: Duration) async {
-        let end = ContinuousClock.now + limit
-        while await !context.engine.isSettled(), .now < end {
-            // Cancelled, whoever asked does not wait any more.
-            do { try await Task.sleep(for: .milliseconds(50)) } catch { return }
-        }
+        await poll(within: limit, every: .milliseconds(50)) { await context.engine.isSettled() }
     }
 
     /// Returns once the votes have followed, so that whoever waits may pull the disk.
     private func waitForWitnessMaintenance() async throws(APIError) {
-        let end = ContinuousClock.now + .seconds(20)
-        while true {
+        let isDone = try await context.engine.wait(within: .seconds(20)) { () async throws(APIError) in
             let view = try await memberView()
-            if view.state.witness.condition != .maintenance { return }
-            if view.state.votes.witness == 0, view.standing.witnessHolder == nil { return }
-            guard ContinuousClock.now < end else {
-                throw error(
-                    .timeout,
-                    "The witness cannot enter maintenance yet: the online nodes would lose quorum without its vote. Do not "
-                        + "disconnect the witness. Start the other nodes, or cancel the maintenance with `apus cluster quorum set "
-                        + "--witness-maintenance off`."
-                )
-            }
-            do { try await Task.sleep(for: .milliseconds(100)) } catch { throw self.error(.timeout, "The request was canceled.") }
+            return view.state.witness.condition != .maintenance || view.state.votes.witness == 0 && view.standing.witnessHolder == nil
         }
+        guard !isDone else { return }
+        guard !Task.isCancelled else { throw error(.timeout, "The request was canceled.") }
+        throw error(
+            .timeout,
+            "The witness cannot enter maintenance yet: the online nodes would lose quorum without its vote. Do not "
+                + "disconnect the witness. Start the other nodes, or cancel the maintenance with `apus cluster quorum set "
+                + "--witness-maintenance off`.")
     }
 
     public func forceQuorum(_ request: ForceQuorumRequest) async throws(APIError) -> ClusterStatusReport {
@@ -189,12 +182,8 @@ extension MembershipService {
         }
         try await context.engine.force(reason: request.reason, requestedBy: requester)
         // Corosync's count follows the log's; whoever forces quorum wants to know whether machines may run.
-        let end = ContinuousClock.now + .seconds(10)
-        while ContinuousClock.now < end, try await memberView().standing.mayAct == false {
-            do { try await Task.sleep(for: .milliseconds(100)) } catch {
-                throw self.error(.timeout, "The request was canceled while waiting for quorum.")
-            }
-        }
+        try await context.engine.wait(within: .seconds(10)) { () async throws(APIError) in try await memberView().standing.mayAct }
+        guard !Task.isCancelled else { throw error(.timeout, "The request was canceled while waiting for quorum.") }
         return try await clusterStatus()
     }
 
@@ -216,19 +205,18 @@ extension MembershipService {
         let first = try await events(after: after)
         let (stream, continuation) = AsyncThrowingStream<ClusterEvent, any Error>.makeStream()
         let task = Task {
-            var last = after
-            var fresh = first
-            while !Task.isCancelled {
-                for event in fresh {
-                    continuation.yield(event)
-                    last = max(last, event.id)
+            for event in first { continuation.yield(event) }
+            var last = max(after, first.map(\.id).max() ?? 0)
+            do {
+                try await context.engine.wait(within: nil) {
+                    for event in try await self.events(after: last) {
+                        continuation.yield(event)
+                        last = max(last, event.id)
+                    }
+                    return false
                 }
-                do {
-                    try await Task.sleep(for: .milliseconds(200))
-                    fresh = try await self.events(after: last)
-                } catch { return continuation.finish(throwing: error is CancellationError ? nil : error) }
-            }
-            continuation.finish()
+                continuation.finish()
+            } catch { continuation.finish(throwing: error) }
         }
         continuation.onTermination = { _ in task.cancel() }
         return stream

@@ -25,7 +25,7 @@ package actor Notifier {
     /// Until cancelled.
     package func run() async {
         await withTaskGroup(of: Void.self) { group in
-            group.addTask { repeat { self.turns.put(()) } while await pause(about: .seconds(1)) }
+            group.addTask { for await _ in ticks(every: .seconds(1), startsNow: true) { self.turns.put(()) } }
             group.addTask { await self.follow() }
             await group.waitForAll()
         }

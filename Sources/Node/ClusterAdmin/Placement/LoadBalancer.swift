@@ -31,7 +31,7 @@ package actor LoadBalancer {
     /// Runs until it is canceled.
     package func run() async {
         conditions.beginTakeover(at: clock.now)
-        while await clock.sleep(about: Self.sampleInterval) {
+        for await _ in ticks(every: Self.sampleInterval, clock: clock) {
             guard let state = await log.stateToLead(), state.allowsBalancing, let settings = state.balancing else {
                 rule = AutomaticBalancing()
                 conditions.beginTakeover(at: clock.now)

@@ -58,7 +58,7 @@ package actor ProtectionMonitor: ClusterComponent {
 
     /// The failover coordinator does not poll the nodes while it waits for one of them.
     private func replaceLatePolls() async {
-        while await pause(about: .seconds(5)) {
+        for await _ in ticks(every: .seconds(5)) {
             guard environment.polledFacts.latest.map({ $0.age > .seconds(8) }) ?? true, let state = await context.stateToLead() else {
                 continue
             }

@@ -27,6 +27,7 @@ actor ProtectionReadings: NodeComponent {
     private let machines: MachineService
     private let replicas: @Sendable (ClusterState) async -> [ReplicaStatus]
     private let requests = Inbox<(Source, ClusterState)>()
+    private let completions = Broadcast()
     private var values = Values()
     private var inProgress: Set<Source> = []
     /// When the last query of each source ended, and the log index at its start.
@@ -69,9 +70,9 @@ actor ProtectionReadings: NodeComponent {
     }
 
     private func wait(for state: ClusterState, newerThan oldest: ContinuousClock.Instant, timeout: Duration) async -> Values {
-        let (deadline, needed) = (ContinuousClock.now + timeout, sources(in: state))
+        let needed = sources(in: state)
         func isUsable(_ source: Source) -> Bool { completed[source].map { $0.time >= oldest } ?? false }
-        while !needed.allSatisfy(isUsable), .now < deadline, await pause(for: .milliseconds(10)) {}
+        await completions.wait(within: timeout) { needed.allSatisfy(isUsable) }
         return Values(
             facts: values.facts.filter { needed.contains(.node($0.key)) && isUsable(.node($0.key)) },
             replicas: isUsable(.replicas) ? values.replicas : [:])
@@ -90,5 +91,6 @@ actor ProtectionReadings: NodeComponent {
         }
         completed[source] = (.now, state.appliedIndex)
         inProgress.remove(source)
+        completions.signal()
     }
 }

@@ -67,12 +67,7 @@ extension VolumeService {
     /// Deletes a new image. Ceph takes up to 30 s to notice that a data path has exited.
     private static func delete(_ image: RBDImage) async throws(CephError) {
         let client = try await CephClient.connect(to: image, within: .seconds(180))
-        let end = ContinuousClock.now + .seconds(45)
-        while true {
-            do { return try await client.removeImage() } catch {
-                guard error.code == EBUSY, ContinuousClock.now < end, await pause(for: .seconds(1)) else { throw error }
-            }
-        }
+        try await client.removeImage(retryingFor: .seconds(45), every: .seconds(1))
     }
 
     /// - Parameter id: The ID of the disk, if it exists already.
@@ -104,10 +99,10 @@ extension VolumeService {
 
     /// Waits for a new cluster to raise its configuration level.
     private func stateWithBackends() async throws(APIError) -> ClusterState {
-        let end = ContinuousClock.now + .seconds(30)
-        while let state = await registry.state, state.isYounger(than: .seconds(60), at: WallTime(Date())),
-            !state.hasLevel(ClusterState.backendLevel), ContinuousClock.now < end, await pause(for: .milliseconds(100))
-        {}
+        await poll(within: .seconds(30), every: .milliseconds(100)) { () -> Bool in
+            guard let state = await registry.state else { return true }
+            return state.hasLevel(ClusterState.backendLevel) || !state.isYounger(than: .seconds(60), at: WallTime(Date()))
+        }
         let state = try await state(to: "add a volume")
         guard state.hasLevel(ClusterState.backendLevel) else {
             throw error(.refused, "Cannot add the volume: a node runs an older version of Apus. Update all nodes first.")

@@ -140,7 +140,7 @@ extension VolumeService {
 
     /// Releases the space of transfers that this node or an evicted node did not finish. Runs until it is cancelled.
     package func endInterruptedTransfers() async {
-        while await pause(about: .seconds(2)) {
+        for await _ in ticks(every: .seconds(2)) {
             guard gate.mayStart, let state = await registry.state else { continue }
             for transfer in state.transfers ?? [] where mayEnd(transfer, in: state) {
                 guard transfer.node == registry.nodeID || state.nodes[transfer.node] == nil && peers.isCoordinator else { continue }

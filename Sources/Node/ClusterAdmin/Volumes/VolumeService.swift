@@ -4,6 +4,7 @@ import ClusterRules
 import Executors
 import Foundation
 import Logging
+import Membership
 import NodeClient
 import NodeContext
 import NodeStorage
@@ -103,11 +104,11 @@ package actor VolumeService: NodeComponent {
         do {
             switch request.step {
             case .rescan(let id, let byteCount):
-                var found = try await storage.rescan(id).byteCount
+                var found: UInt64 = 0
                 // Ceph notifies its clients of a new size in the background.
-                let end = ContinuousClock.now + .seconds(10)
-                while found < byteCount, storage.backend(of: id) != nil, ContinuousClock.now < end, await pause(for: .milliseconds(200)) {
+                try await poll(within: .seconds(10), every: .milliseconds(200)) { () -> Bool in
                     found = try await storage.rescan(id).byteCount
+                    return found >= byteCount || storage.backend(of: id) == nil
                 }
                 guard found == byteCount else { throw error(.failed, "The disk has \(found) bytes on \(node), not \(byteCount).") }
             case .evacuate(let id, let disk, let destination): try await machines.evacuate(id, from: disk, to: destination)
@@ -172,10 +173,7 @@ package actor VolumeService: NodeComponent {
 
     /// Waits until this node has applied a change that another node has committed.
     func awaitState(where isReached: (ClusterState) -> Bool) async throws(APIError) -> ClusterState {
-        let end = ContinuousClock.now + .seconds(10)
-        repeat {
-            if let state = await registry.state, isReached(state) { return state }
-        } while await pause(for: .milliseconds(10)) && ContinuousClock.now < end
+        if let state = await registry.waitForState(within: .seconds(10), where: isReached) { return state }
         throw error(.timeout, "The configuration on \(node) is not up to date. See: apus cluster status")
     }
 

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import NodeIdentity
 
@@ -227,10 +228,9 @@ public struct ClusterCreation: Sendable {
     }
 
     private func waitUntilOpen(_ sessions: [NodeName: Data]) async throws {
-        let end = ContinuousClock.now + limits.opening
         var waiting = candidates.map(\.node)
         var last: [NodeName: String] = [:]
-        while !waiting.isEmpty {
+        let isOpen = try await poll(within: limits.opening, every: limits.poll) { () -> Bool in
             for candidate in candidates where waiting.contains(candidate.node) {
                 guard let session = sessions[candidate.node] else { continue }
                 let found = try await candidate.progress(session: session)
@@ -239,16 +239,15 @@ public struct ClusterCreation: Sendable {
                 waiting.removeAll { $0 == candidate.node }
                 await report("\(candidate.node): up")
             }
-            if waiting.isEmpty { return }
-            guard ContinuousClock.now < end else {
-                let who = waiting.map { "\($0) (\(last[$0] ?? "no response"))" }.joined(separator: ", ")
-                throw APIError(
-                    .timeout,
-                    "Timed out after \(limits.opening.components.seconds) s waiting for \(who). Check that the cluster network allows "
-                        + "UDP port 5405 and TCP port 7060 between the nodes.")
-            }
-            try await Task.sleep(for: limits.poll)
+            return waiting.isEmpty
         }
+        guard !isOpen else { return }
+        try Task.checkCancellation()
+        let who = waiting.map { "\($0) (\(last[$0] ?? "no response"))" }.joined(separator: ", ")
+        throw APIError(
+            .timeout,
+            "Timed out after \(limits.opening.components.seconds) s waiting for \(who). Check that the cluster network allows "
+                + "UDP port 5405 and TCP port 7060 between the nodes.")
     }
 
     private func takeBack(_ progress: Progress) async -> [String] {

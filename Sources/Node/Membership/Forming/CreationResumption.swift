@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import NodeClient
 
@@ -12,7 +13,7 @@ public struct CreationResumption: Sendable {
     private let others: [(candidate: RemoteCandidate, session: Data)]
     private let founder: any ClusterFounder
     private let patience: Duration
-    private let poll: Duration
+    private let interval: Duration
 
     /// How long nodes that do not answer are waited for. Those that were not told forget what they were given after
     /// ``JoinHandler/patience`` without a word.
@@ -27,7 +28,7 @@ public struct CreationResumption: Sendable {
         self.folder = folder
         self.founder = founder
         self.patience = patience
-        self.poll = poll
+        interval = poll
         own = LocalCandidate(node: node, joinHandler: joinHandler)
         var others: [(RemoteCandidate, Data)] = []
         for other in founding.others {
@@ -41,21 +42,24 @@ public struct CreationResumption: Sendable {
     public func run(_ report: @escaping @Sendable (String) async -> Void) async throws -> String {
         await report("resuming the creation of cluster \(founding.cluster) after a restart of the node service")
         let end = ContinuousClock.now + patience
-        while true {
-            let replies = await ask()
-            switch FoundingDecision(replies.values, isLate: ContinuousClock.now >= end) {
-            case .wait: try await Task.sleep(for: poll)
-            case .forward:
-                try folder.endFounding()
-                await close()
-                let missing = Self.problems(replies)
-                return (["Cluster \(founding.cluster) was created."] + missing).joined(separator: "\n")
-            case .back:
-                let leftovers = await Task { await takeBack(report) }.value
-                await close()
-                let why = "The node service on \(own.node) stopped while cluster \(founding.cluster) was being created."
-                throw APIError(.failed, ([why] + Self.problems(replies) + leftovers).joined(separator: "\n"))
-            }
+        var replies: [NodeName: FoundingDecision.Reply] = [:]
+        let decision = await poll(within: nil, every: interval) { () -> FoundingDecision? in
+            replies = await ask()
+            let decision = FoundingDecision(replies.values, isLate: .now >= end)
+            return decision == .wait ? nil : decision
+        }
+        switch decision {
+        case nil, .wait: throw CancellationError()
+        case .forward:
+            try folder.endFounding()
+            await close()
+            let missing = Self.problems(replies)
+            return (["Cluster \(founding.cluster) was created."] + missing).joined(separator: "\n")
+        case .back:
+            let leftovers = await Task { await takeBack(report) }.value
+            await close()
+            let why = "The node service on \(own.node) stopped while cluster \(founding.cluster) was being created."
+            throw APIError(.failed, ([why] + Self.problems(replies) + leftovers).joined(separator: "\n"))
         }
     }
 
@@ -69,12 +73,8 @@ public struct CreationResumption: Sendable {
     }
 
     private func ask() async -> [NodeName: FoundingDecision.Reply] {
-        await withTaskGroup(of: (NodeName, FoundingDecision.Reply).self) { group in
-            for (candidate, session) in others {
-                group.addTask { (candidate.node, await candidate.reply(session: session, cluster: founding.clusterID)) }
-            }
-            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
-        }
+        await Dictionary(uniqueKeysWithValues: others.map { ($0.candidate.node, $0) })
+            .mapAtOnce { await $0.candidate.reply(session: $0.session, cluster: founding.clusterID) }
     }
 
     /// The asking node last: its certificate is needed to speak to the others.

@@ -44,18 +44,18 @@ extension JoinCandidate {
     ///
     /// - Returns: A sentence when that could not be done.
     func takeBack(session: Data) async -> String? {
-        let end = ContinuousClock.now + Self.patience
-        while true {
-            do throws(APIError) {
+        do throws(APIError) {
+            try await retry(within: Self.patience, every: .milliseconds(300)) { () async throws(APIError) in
                 try await abort(session: session)
-                return nil
-            } catch {
+            } if: {
                 // It is just becoming a member, and can be made a free node once it is one.
-                if error.code == .busy, ContinuousClock.now < end, await pause(for: .milliseconds(300)) { continue }
-                return
-                    "\(node) may not have been rolled back: \(error.message) If `apus cluster status` on that node still shows a cluster "
-                    + "after a minute, run `apus cluster destroy --local --force` on it."
+                $0.code == .busy
             }
+            return nil
+        } catch {
+            return
+                "\(node) may not have been rolled back: \(error.message) If `apus cluster status` on that node still shows a cluster "
+                + "after a minute, run `apus cluster destroy --local --force` on it."
         }
     }
     private static var patience: Duration { .seconds(60) }

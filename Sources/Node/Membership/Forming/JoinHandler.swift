@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Logging
 import NodeIdentity
@@ -97,10 +98,8 @@ public actor JoinHandler {
         // The founder delivers to one node after another. In a large cluster, early queries between all waiting nodes would slow it down.
         guard ContinuousClock.now - waiting.lastHeard > doubt * record.nodes.count / 6 else { return }
         let others = record.nodes.filter { $0.name != node }
-        let isFollowed = await withTaskGroup(of: Bool.self) { group in
-            for other in others { group.addTask { await host.isMember(other, of: record.clusterID, identity: pending.identity) } }
-            return await group.reduce(false) { $0 || $1 }
-        }
+        let answers = await others.mapAtOnce { await host.isMember($0, of: record.clusterID, identity: pending.identity) }
+        let isFollowed = answers.values.contains(true)
         // The order may have come meanwhile, or the end.
         guard isFollowed, let session, session.secret == waiting.secret, session.phase == .pending, !session.isBusy else { return }
         logger.notice("joining the cluster because the other nodes have joined", metadata: ["cluster": "\(record.cluster)"])

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Executors
 import Foundation
 import NodeIdentity
 
@@ -116,16 +117,11 @@ public struct NodeAddition: Sendable {
     /// The number of nodes may change the quorum model and the votes, and with them corosync.conf. A Corosync that starts with another
     /// version than the others' ends itself, so the newcomer gets the file only when the others run with it.
     private func waitUntilSettled() async throws {
-        let end = ContinuousClock.now + Self.settling
-        while await !engine.isSettled() {
-            guard ContinuousClock.now < end else {
-                throw APIError(
-                    .timeout,
-                    "Corosync on the existing nodes did not load the new node list within \(Self.settling.components.seconds) s. Check the "
-                        + "node service logs on those nodes.")
-            }
-            try await Task.sleep(for: .milliseconds(300))
-        }
+        let timeout = APIError(
+            .timeout,
+            "Corosync on the existing nodes did not load the new node list within \(Self.settling.components.seconds) s. Check the "
+                + "node service logs on those nodes.")
+        try await poll(within: Self.settling, every: .milliseconds(300), else: timeout) { await engine.isSettled() }
     }
 
     private func corosyncKey(_ state: ClusterState) throws(APIError) -> Data {
@@ -139,17 +135,14 @@ public struct NodeAddition: Sendable {
     private func waitUntilUp(
         _ id: NodeID, session: Data, _ report: @escaping @Sendable (String) async -> Void
     ) async throws {
-        let end = ContinuousClock.now + Self.patience
-        var last = "No response yet."
-        while ContinuousClock.now < end {
+        var last = ""
+        let isUp = try await poll(within: Self.patience, every: .milliseconds(300)) { () -> Bool in
             let found = try await candidate.progress(session: session)
             last = found.note
-            if found.isOpen, await engine.configuration()?.nodes[id]?.presence == .up {
-                await report("\(node): up, configuration synchronized")
-                return
-            }
-            try await Task.sleep(for: .milliseconds(300))
+            return found.isOpen ? await engine.configuration()?.nodes[id]?.presence == .up : false
         }
+        if isUp { return await report("\(node): up, configuration synchronized") }
+        try Task.checkCancellation()
         throw APIError(
             .timeout,
             "\(node) is not up after \(Self.patience.components.seconds) s: \(last) Check that the cluster network allows "
@@ -205,21 +198,20 @@ public struct NodeRemoval: Sendable {
 
     public func run() async throws {
         let end = ContinuousClock.now + Self.patience
-        while true {
-            guard let state = await engine.configuration() else {
-                throw APIError(.failed, "The cluster configuration is no longer available. \(name) may or may not have been removed.")
+        let timeout = APIError(.timeout, "\(name) was not removed within \(Self.patience.components.seconds) s. Try again.")
+        var failure = timeout
+        try await poll(within: Self.patience, every: .milliseconds(300), else: failure) { () -> Bool in
+            while let state = await engine.configuration() {
+                guard let command = nextStep(state) else { return true }
+                guard .now < end else { throw failure }
+                do throws(APIError) { try await engine.propose(command, requestedBy: requestedBy) } catch {
+                    // The engine says the same things by itself, and may have been first.
+                    failure = error
+                    return false
+                }
+                failure = timeout
             }
-            guard let command = nextStep(state) else { return }
-            do throws(APIError) {
-                try await engine.propose(command, requestedBy: requestedBy)
-            } catch {
-                // The engine says the same things by itself, and may have been first.
-                guard ContinuousClock.now < end else { throw error }
-                try await Task.sleep(for: .milliseconds(300))
-            }
-            guard ContinuousClock.now < end else {
-                throw APIError(.timeout, "\(name) was not removed within \(Self.patience.components.seconds) s. Try again.")
-            }
+            throw APIError(.failed, "The cluster configuration is no longer available. \(name) may or may not have been removed.")
         }
     }
 

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 
 /// Gives a running cluster another witness, or none.
@@ -23,7 +24,6 @@ public struct WitnessReplacement: Sendable {
         public var count = Duration.seconds(45)
         /// How long every node may take to let go of the old one.
         public var letGo = Duration.seconds(3)
-        public var poll = Duration.milliseconds(100)
         public init() {}
     }
 
@@ -71,15 +71,12 @@ public struct WitnessReplacement: Sendable {
                 operation: PendingOperation(
                     id: operation, kind: .replaceWitness, subject: nil, driver: member.nodeID, beganAt: WallTime(Date()),
                     step: "removing the vote of the old witness")), requestedBy: requestedBy)
-        let end = ContinuousClock.now + limits.release
-        while try await configuration().votes.witness > 0 {
-            guard ContinuousClock.now < end else {
-                throw APIError(
-                    .refused,
-                    "Cannot remove the \(before.witness.witness): the nodes that are up have no majority without it. "
-                        + "Start the other nodes first.")
-            }
-            try await Task.sleep(for: limits.poll)
+        guard try await engine.wait(within: limits.release, until: { try await configuration().votes.witness == 0 }) else {
+            try Task.checkCancellation()
+            throw APIError(
+                .refused,
+                "Cannot remove the \(before.witness.witness): the nodes that are up have no majority without it. "
+                    + "Start the other nodes first.")
         }
         if before.witness.witness != .none { await report("the \(before.witness.witness) no longer has a vote") }
         if case .disk(let id) = wanted, before.disks[id] == nil {
@@ -132,20 +129,23 @@ public struct WitnessReplacement: Sendable {
     /// Waits until the new witness is counted, if it is to be.
     private func counted(_ number: UInt64) async throws -> String {
         guard wanted != .none else { return "The cluster has no witness." }
-        let end = ContinuousClock.now + limits.count
-        while ContinuousClock.now < end {
-            let state = try await configuration()
-            guard state.witness.number == number else { return "Another witness was set in the meantime." }
-            if state.votes.witnessID == number, state.votes.witness > 0 { return "The \(wanted) has a vote." }
-            let voters = state.votes.nodes.values.filter { $0 > 0 }.count
-            if state.votes.witnessID == number, !voters.isMultiple(of: 2) || state.quorum.model == .nodeMajority,
-                state.nodes.values.filter({ $0.presence == .up }).count == voters
-            {
-                return "The \(wanted) is ready. It has no vote while an odd number of nodes is up."
-            }
-            try await Task.sleep(for: limits.poll)
-        }
-        return "The \(wanted) is set, but has no vote yet: no node has acquired it and written to it. See: apus cluster quorum"
+        try await engine.wait(within: limits.count) { try await outcome(of: number) != nil }
+        try Task.checkCancellation()
+        return try await outcome(of: number)
+            ?? "The \(wanted) is set, but has no vote yet: no node has acquired it and written to it. See: apus cluster quorum"
+    }
+
+    /// The final message; nil while the new witness waits for its vote.
+    private func outcome(of number: UInt64) async throws -> String? {
+        let state = try await configuration()
+        guard state.witness.number == number else { return "Another witness was set in the meantime." }
+        guard state.votes.witnessID == number else { return nil }
+        if state.votes.witness > 0 { return "The \(wanted) has a vote." }
+        let voters = state.votes.nodes.values.filter { $0 > 0 }.count
+        guard !voters.isMultiple(of: 2) || state.quorum.model == .nodeMajority,
+            state.nodes.values.filter({ $0.presence == .up }).count == voters
+        else { return nil }
+        return "The \(wanted) is ready. It has no vote while an odd number of nodes is up."
     }
 
     private func configuration() async throws(APIError) -> ClusterState {

@@ -59,14 +59,10 @@ extension HostNetworks {
             guard before.master == nil, before.kind != .bridge(filtersVLANs: true) else { return await self.follow(anew: true) }
             try self.orders.change { $0.unproven = before }
             let steps = await self.follow(anew: true, taking: uplink)
-            let end = ContinuousClock.now + Self.patience
             let problem = await self.look?.problems[network.name]
-            while problem == nil, ContinuousClock.now < end {
-                if await isReached() {
-                    try self.orders.change { ($0.unproven, $0.taken) = (nil, $0.taken.union([uplink])) }
-                    return steps
-                }
-                await pause(for: .seconds(1))
+            if problem == nil, await poll(within: Self.patience, every: .seconds(1), until: isReached) {
+                try self.orders.change { ($0.unproven, $0.taken) = (nil, $0.taken.union([uplink])) }
+                return steps
             }
             try await self.undo(before)
             throw APIError(

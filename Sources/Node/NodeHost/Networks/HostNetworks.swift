@@ -50,11 +50,11 @@ package actor HostNetworks {
     /// Until cancelled.
     package func run() async {
         await undoUnproven()
-        repeat {
+        for await _ in ticks(every: .seconds(1), startsNow: true) {
             let isStale = look.map { ContinuousClock.now - $0.at > Self.freshness } ?? false
             _ = await current(anew: isStale)
             if isStale { countBytes() }
-        } while await pause(about: .seconds(1))
+        }
     }
 
     // MARK: The host

@@ -65,9 +65,9 @@ package final class BackendPaths: Sendable {
     /// Follows the configuration and keeps the paths connected, until it is canceled. The processes keep running afterward.
     func run() async {
         await withDiscardingTaskGroup { group in
-            group.addTask { repeat { await self.update() } while await pause(about: .seconds(1)) }
+            group.addTask { for await _ in ticks(every: .seconds(1), startsNow: true) { await self.update() } }
             group.addTask {
-                while await pause(about: .seconds(1)) {
+                for await _ in ticks(every: .seconds(1)) {
                     for entry in self.entries.values { await (entry.path as? DirectDiskPath)?.removeClosedDevices() }
                 }
             }

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import DataPath
+import Executors
 import Foundation
 import ISCSI
 import Logging
@@ -67,18 +68,14 @@ package struct DataPathProcess: DiskPath {
         } else {
             try start()
         }
-        let end = ContinuousClock.now + .seconds(5)
-        while true {
-            do throws(DataPathError) {
-                return try await DataPathSession.open(folder, name: targetName, within: .seconds(5)) { [changes] in changes.note($0) }
-            } catch {
+        do throws(DataPathError) {
+            return try await retry(within: .seconds(5), every: .milliseconds(10)) { () async throws(DataPathError) in
+                try await DataPathSession.open(folder, name: targetName, within: .seconds(5)) { [changes] in changes.note($0) }
+            } if: {
                 // It has just been started, and does not listen yet.
-                guard case .socket = error, ContinuousClock.now < end, DetachedProgram.running(record: folder.processRecord) != nil else {
-                    throw APIError(.unreachable, "\(error) See \(folder.log).")
-                }
+                if case .socket = $0 { DetachedProgram.running(record: folder.processRecord) != nil } else { false }
             }
-            try await Task.sleep(for: .milliseconds(10))
-        }
+        } catch { throw APIError(.unreachable, "\(error) See \(folder.log).") }
     }
 
     /// What the data path told last, some seconds ago at most while it runs; nil before it told anything.

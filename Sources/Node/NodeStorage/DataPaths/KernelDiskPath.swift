@@ -82,14 +82,13 @@ package final class KernelDiskPath: DiskPath {
     }
 
     private func tendDevices() async {
-        while !Task.isCancelled {
+        for await _ in ticks(every: .milliseconds(500), startsNow: true) {
             for (export, device) in session.copiedDevices { await look(at: device, export) }
             for machine in state.withLock({ $0.closed }) {
                 do { try await removeDevices(of: machine) } catch {
                     logger.info("failed to remove the devices of a VM, will retry later", metadata: ["reason": "\(error)"])
                 }
             }
-            await pause(for: .milliseconds(500))
         }
     }
 
@@ -132,10 +131,9 @@ package final class KernelDiskPath: DiskPath {
                 return !machines.contains(machine)
             }
         }
-        var devices = left()
         // Also those that an earlier service left behind.
-        for machine in Set(devices.compactMap { Self.machine(ofDevice: $0.name) }) { close(machine) }
-        while !devices.isEmpty, ContinuousClock.now < end, await pause(for: .milliseconds(20)) { devices = left() }
+        for machine in Set(left().compactMap { Self.machine(ofDevice: $0.name) }) { close(machine) }
+        let devices = await poll(within: end - .now, every: .milliseconds(20)) { left().isEmpty } ? [] : left()
         var busy: [LogicalUnitNumber: String] = [:]
         for lun in disks {
             do throws(SCSITransportError) { try await session.awaitOwnChanges(of: lun, within: max(end - .now, .zero)) } catch {
@@ -326,7 +324,7 @@ final class KernelDiskSession: ServingSession {
     func watch(_ logger: Logger) async {
         await withDiscardingTaskGroup { group in
             group.addTask { await PathRegistrar(transport: self.transport, logger: logger).run() }
-            repeat {
+            for await _ in ticks(every: .milliseconds(500), startsNow: true) {
                 // Each disk is queried separately, and not again before it has responded.
                 let idle = state.withLock { state in
                     let idle = state.units.filter { $0.value.key != nil && !$0.value.isRefused && !state.asked.contains($0.key) }
@@ -339,7 +337,7 @@ final class KernelDiskSession: ServingSession {
                         _ = self.state.withLock { $0.asked.remove(disk) }
                     }
                 }
-            } while await pause(about: .milliseconds(500))
+            }
         }
     }
 

@@ -54,7 +54,8 @@ actor PathConnection {
     /// Replaces a lost session within a second. Runs until it is canceled or the path is removed.
     func keepConnected() async {
         var hasWarned = false
-        while !Task.isCancelled, !isRemoved {
+        for await _ in ticks(every: .seconds(1), startsNow: true) {
+            guard !isRemoved else { return }
             do {
                 // A slow disk would otherwise be missing until a request needs it.
                 if try await connected().inventory.hasSlowDisks || isStalled { _ = try await surveyAgain() }
@@ -63,7 +64,6 @@ actor PathConnection {
                 if !hasWarned { logger.warning("\(name) is unreachable, retrying every second", metadata: ["error": "\(error)"]) }
                 hasWarned = true
             }
-            await pause(about: .seconds(1))
         }
     }
 
@@ -168,12 +168,8 @@ actor PathConnection {
 
     /// The disks of the current session. It waits up to a second for a session that was just lost.
     func visibleDisks() async -> [DiskID] {
-        let limit = ContinuousClock.now + .seconds(1)
-        while true {
-            if let current { return current.inventory.items.map(\.disk.id) }
-            let end = reconnectDeadline ?? limit
-            reconnectDeadline = end
-            guard ContinuousClock.now < min(end, limit), await pause(for: .milliseconds(20)) else { return [] }
-        }
+        let end = reconnectDeadline ?? .now + .seconds(1)
+        if current == nil { reconnectDeadline = end }
+        return await poll(within: end - .now, every: .milliseconds(20), for: { current?.inventory.items.map(\.disk.id) }) ?? []
     }
 }

@@ -21,11 +21,11 @@ actor PathRegistrar {
     /// Runs until it is cancelled. A slow disk does not delay the others.
     func run() async {
         await withDiscardingTaskGroup { group in
-            repeat {
+            for await _ in ticks(every: .milliseconds(500), startsNow: true) {
                 for (lun, registration) in transport.registrations where busy.insert(lun).inserted {
                     group.addTask { await self.extend(registration, at: lun) }
                 }
-            } while await pause(about: .milliseconds(500))
+            }
         }
     }
 

@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import Processes
 import SystemPackage
@@ -31,7 +32,7 @@ struct WebFile: Sendable {
     /// - Throws: ``WebFileError``
     func fetch(to path: String, mostBytes: UInt64) async throws {
         var attempt = 0
-        while true {
+        let isComplete = try await poll(within: nil, every: .seconds(2 * attempt)) { () -> Bool in
             let file = try FileDescriptor.open(path, .writeOnly, options: .closeOnExec)
             let start: Int64
             do { start = try file.seek(offset: 0, from: .end) } catch {
@@ -43,7 +44,7 @@ struct WebFile: Sendable {
             let code = answer.exitCode
             // The kernel ends curl with a signal at the size limit.
             guard code <= 128 else { throw WebFileError.tooLong(mostBytes) }
-            if code == 0 { return }
+            if code == 0 { return true }
             attempt += 1
             let isBroken = Self.broken.contains(code)
             // It does not send a part, or the file is another one by now.
@@ -51,8 +52,9 @@ struct WebFile: Sendable {
             guard attempt < Self.mostAttempts, isBroken || code == 33 else {
                 throw code == 23 ? WebFileError.tooLong(mostBytes) : .refused(Self.lastLine(answer.errors))
             }
-            try await Task.sleep(for: .seconds(2 * attempt))
+            return false
         }
+        guard isComplete else { throw CancellationError() }
     }
 
     /// "EXIT CODES" in curl(1): no answer, a part only, too slow, nothing, and connections that end.

@@ -75,7 +75,7 @@ package actor ExtentLeases {
 
     /// Runs until it is canceled.
     package func run(barrier: WriteBarrier) async {
-        while await pause(about: .milliseconds(250)) {
+        for await _ in ticks(every: .milliseconds(250)) {
             await revokeUnprotected()
             await releaseUnused(barrier: barrier)
         }

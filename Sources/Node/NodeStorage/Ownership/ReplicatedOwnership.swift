@@ -54,22 +54,26 @@ package struct ReplicatedOwnership: MachineRegistry {
         }
         // The disk first: the log is written before it, so what is read of the log afterwards is not older.
         let disk = try await storage.findOwnership(machine.ownershipSlot, of: machine.definition.id)
-        let end = ContinuousClock.now + Self.skew
-        while true {
-            let log = try await record(of: machine)
-            try await requireRunnable(machine)
-            guard let disk else { return log.owner == node ? try await restore(log, of: machine) : log }
-            switch ownership(log: log, disk: disk, on: node) {
-            case .agreed(let record): return record
-            case .writeForward(let record):
-                try await bringForward(record, of: machine)
-                return record
-            case .contradiction(let what):
-                guard ContinuousClock.now < end else {
-                    throw APIError(.refused, "\(what) \(machine.name) cannot run until this conflict is resolved.", node: node)
-                }
+        if let disk {
+            // The log on this node can lag behind the record that another node has written.
+            try await wait(within: Self.skew) {
+                let log = try await record(of: machine)
+                guard case .contradiction = ownership(log: log, disk: disk, on: node) else { return true }
+                try await requireRunnable(machine)
+                return false
             }
-            try await Task.sleep(for: .milliseconds(5))
+        }
+        let log = try await record(of: machine)
+        try await requireRunnable(machine)
+        guard let disk else { return log.owner == node ? try await restore(log, of: machine) : log }
+        switch ownership(log: log, disk: disk, on: node) {
+        case .agreed(let record): return record
+        case .writeForward(let record):
+            try await bringForward(record, of: machine)
+            return record
+        case .contradiction(let what):
+            try Task.checkCancellation()
+            throw APIError(.refused, "\(what) \(machine.name) cannot run until this conflict is resolved.", node: node)
         }
     }
 
@@ -257,7 +261,8 @@ package struct ReplicatedOwnership: MachineRegistry {
         _ machine: VirtualMachine, to owner: NodeName, epoch: UInt64, _ cause: OwnerChangeCause
     ) async -> OwnershipWrite {
         var uncertain: String?
-        while !Task.isCancelled {
+        let outcome = await poll(within: nil, every: .milliseconds(100)) { () -> OwnershipWrite? in
+            guard !Task.isCancelled else { return nil }
             if let view = await engine.view, let from = view.state.node(named: node)?.id, let to = view.state.node(named: owner)?.id {
                 let isPresent = view.standing.ring.contains(to)
                 guard isPresent || uncertain != nil else { return .notWritten("\(owner) is no longer online.") }
@@ -276,16 +281,14 @@ package struct ReplicatedOwnership: MachineRegistry {
                             metadata: ["vm": "\(machine.name)", "to": "\(owner)", "epoch": "\(epoch)", "reason": "\(reason)"])
                     }
                     uncertain = reason
-                    // Ends early when the service stops, which the loop's condition sees.
                     await pause(for: Self.reflection)
                 }
             } else if uncertain == nil {
                 return .notWritten("The cluster configuration is not available on \(node).")
             }
-            // Ends early when the service stops, which the loop's condition sees.
-            await pause(for: .milliseconds(100))
+            return nil
         }
-        return .unknown(uncertain ?? "the service was stopped.")
+        return outcome ?? .unknown(uncertain ?? "the service was stopped.")
     }
 
     // MARK: Existence
@@ -384,22 +387,18 @@ package struct ReplicatedOwnership: MachineRegistry {
     package func settle(_ command: ClusterCommand, requestedBy: String?, isDone: @Sendable (ClusterState) -> Bool) async throws {
         if let obstacle = await engine.view?.state.obstacle(to: command) { throw APIError(.refused, obstacle, node: node) }
         let command = await engine.view?.state.attaching(Job.receipt, to: command) ?? command
-        let end = ContinuousClock.now + Self.patience
         var uncertain: String?
-        while true {
+        try await poll(within: Self.patience, every: .milliseconds(100), else: APIError(.timeout, uncertain ?? "", node: node)) {
+            () -> Bool in
             switch await engine.order(command, requestedBy: requestedBy) {
-            case .applied: return
+            case .applied: return true
             case .rejected(let reason):
-                if uncertain != nil, let state = await engine.view?.state, isDone(state) { return }
+                if uncertain != nil, let state = await engine.view?.state, isDone(state) { return true }
                 throw APIError(.refused, reason, node: node)
-            case .notTaken(let reason):
-                guard let uncertain else { throw APIError(.refused, reason, node: node) }
-                guard ContinuousClock.now < end else { throw APIError(.timeout, uncertain, node: node) }
-            case .unknown(let reason):
-                uncertain = reason
-                guard ContinuousClock.now < end else { throw APIError(.timeout, reason, node: node) }
+            case .notTaken(let reason): guard uncertain != nil else { throw APIError(.refused, reason, node: node) }
+            case .unknown(let reason): uncertain = reason
             }
-            try await Task.sleep(for: .milliseconds(100))
+            return false
         }
     }
 }

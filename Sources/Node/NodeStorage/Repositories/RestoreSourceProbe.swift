@@ -23,7 +23,7 @@ package actor RestoreSourceProbe {
 
     /// Runs until it is canceled.
     package func run() async {
-        while await pause(about: .seconds(5)) { await testSources(dueAt: .now, with: { await self.canOpen($0) }) }
+        for await _ in ticks(every: .seconds(5)) { await testSources(dueAt: .now, with: { await self.canOpen($0) }) }
     }
 
     /// Tests each repository whose next test is due.

@@ -1,6 +1,7 @@
 import Ceph
 import ClusterModel
 import ClusterRules
+import DurableFiles
 import Executors
 import Foundation
 import Logging
@@ -19,6 +20,7 @@ package actor BackendMonitor {
     private let context: ClusterContext
     /// The volumes of each pool or file.
     private var sources: [DiskBackend: [DiskID: DiskBackend]] = [:]
+    private let sourceChanges = Broadcast()
     private var polled: Set<DiskBackend> = []
 
     package init(environment: NodeEnvironment, context: ClusterContext) { (self.environment, self.context) = (environment, context) }
@@ -27,13 +29,14 @@ package actor BackendMonitor {
     package func run() async {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.recordEvents() }
-            while await pause(about: .seconds(1)) {
+            for await _ in ticks(every: .seconds(1)) {
                 let state = await context.engine.view?.state
                 // A block device has no file system.
                 let backends = (state?.backends ?? [:]).filter { state?.disks[$0] != nil && $1.local?.path.hasPrefix("/dev/") != true }
                 environment.backendHealth.retain(backends)
                 sources = backends.reduce(into: [:]) { $0[Self.source(of: $1.value), default: [:]][$1.key] = $1.value }
-                for source in sources.keys where polled.insert(source).inserted { group.addTask { await self.poll(source) } }
+                sourceChanges.signal()
+                for source in sources.keys where polled.insert(source).inserted { group.addTask { await self.monitor(source) } }
             }
         }
     }
@@ -45,7 +48,7 @@ package actor BackendMonitor {
         return .rbd(image)
     }
 
-    private func poll(_ source: DiskBackend) async {
+    private func monitor(_ source: DiskBackend) async {
         defer { polled.remove(source) }
         while sources[source] != nil, !Task.isCancelled {
             do {
@@ -66,25 +69,18 @@ package actor BackendMonitor {
     private func publish(_ reading: BackendReading, of source: DiskBackend) async {
         guard let volumes = sources[source], !Task.isCancelled else { return }
         for (disk, backend) in volumes { environment.backendHealth.record(reading, of: disk, on: backend) }
-        let next = ContinuousClock.now + Self.interval
-        while .now < next, sources[source] == volumes, await pause(for: .seconds(1)) {}
+        await sourceChanges.wait(within: Self.interval) { sources[source] != volumes }
     }
 
     /// If the file system hangs, this occupies one thread, and the previous reading expires.
     private static func fileSystem(at path: String) async throws -> BackendReading {
-        let (readings, continuation) = AsyncStream.makeStream(of: BackendReading.self)
-        Thread.detachNewThread {
-            var info = statvfs()
-            if statvfs(path, &info) == 0 {
-                let unit = UInt64(info.f_frsize)
-                continuation.yield(.fileSystem(availableBytes: UInt64(info.f_bavail) * unit, totalBytes: UInt64(info.f_blocks) * unit))
-            } else {
-                let cause = String(cString: strerror(errno))
-                let remedy = "If the file was moved, attach it with: apus disk add local NEW-PATH --label LABEL"
-                continuation.yield(.failed("\(cause). Make sure that it is mounted, and that the file exists. \(remedy)"))
-            }
+        do throws(FileSystemSpace.Failure) {
+            let space = try await runBlocking(within: nil) { () throws(FileSystemSpace.Failure) in try FileSystemSpace(at: path) }
+            if let space { return .fileSystem(availableBytes: space.availableBytes, totalBytes: space.totalBytes) }
+        } catch {
+            let remedy = "If the file was moved, attach it with: apus disk add local NEW-PATH --label LABEL"
+            return .failed("\(error). Make sure that it is mounted, and that the file exists. \(remedy)")
         }
-        for await reading in readings { return reading }
         throw CancellationError()
     }
 
@@ -92,7 +88,7 @@ package actor BackendMonitor {
     private func recordEvents() async {
         var alerts = BackendAlerts()
         let start = ContinuousClock.now
-        while await pause(about: .seconds(5)) {
+        for await _ in ticks(every: .seconds(5)) {
             guard environment.gate.mayStart else { continue }
             let previous = alerts
             for note in alerts.events(after: environment.backendHealth.conditions.mapValues(\.problems), at: .now - start) {

@@ -24,12 +24,12 @@ package actor OSDProbe {
     /// Runs until it is canceled.
     package func run() async {
         await withDiscardingTaskGroup { group in
-            while await pause(about: .seconds(1)) {
+            for await _ in ticks(every: .seconds(1)) {
                 guard let state = await context.engine.view?.state else { continue }
                 wanted = Set((state.backends ?? [:]).filter { state.disks[$0.key] != nil }.values.compactMap(\.rbd).map(Self.pool))
                 for pool in wanted where results[pool] == nil {
                     results[pool] = OSDReachability()
-                    group.addTask { await self.poll(pool) }
+                    group.addTask { await self.monitor(pool) }
                 }
             }
         }
@@ -46,23 +46,25 @@ package actor OSDProbe {
         return pool
     }
 
-    private func poll(_ pool: RBDImage) async {
+    private func monitor(_ pool: RBDImage) async {
         defer { results[pool] = nil }
-        while wanted.contains(pool), !Task.isCancelled {
+        var (survey, rounds, delay) = (OSDSurvey?.none, 0, Duration.zero)
+        await poll(within: nil, every: delay) { () -> Bool in
+            guard wanted.contains(pool) else { return true }
             do {
-                let survey = try await OSDSurvey.connect(to: pool)
-                for _ in 0..<Self.roundsPerConnection where wanted.contains(pool) && !Task.isCancelled {
-                    let start = clock.now
-                    let silent = try await survey.silentOSDs()
-                    results[pool]?.record(silent: silent, askedAt: start, completedAt: clock.now)
-                    // A silent OSD is asked again at once, because a failover may depend on the result.
-                    if silent.isEmpty { await pause(about: Self.interval) }
-                }
+                let current = if let survey { survey } else { try await OSDSurvey.connect(to: pool) }
+                let start = clock.now
+                let silent = try await current.silentOSDs()
+                results[pool]?.record(silent: silent, askedAt: start, completedAt: clock.now)
+                rounds = (rounds + 1) % Self.roundsPerConnection
+                // A silent OSD is asked again at once, because a failover may depend on the result.
+                (survey, delay) = (rounds == 0 ? nil : current, silent.isEmpty ? Self.interval : .zero)
             } catch {
                 logger.info("cannot query the OSDs of a Ceph pool", metadata: ["pool": "\(pool.pool)", "reason": "\(error)"])
                 results[pool]?.recordFailure()
-                await pause(about: Self.interval / 2)
+                (survey, rounds, delay) = (nil, 0, Self.interval / 2)
             }
+            return false
         }
     }
 }

@@ -21,7 +21,7 @@ package actor SpaceReclaimer: NodeComponent {
     /// Runs until it is canceled.
     package func run() async {
         await withDiscardingTaskGroup { group in
-            while await pause(about: .seconds(1)) {
+            for await _ in ticks(every: .seconds(1)) {
                 guard isResponsible, let state = await registry.state else { continue }
                 for disk in Set((state.pendingDiscards ?? []).map(\.disk)) where active.insert(disk).inserted {
                     group.addTask { await self.reclaim(disk) }

@@ -26,7 +26,10 @@ extension StorageAccess {
         case .skip(let extents): try await registry.endDiscard(of: extents)
         case .discard(let extent):
             guard allocationCounts[id] == nil, activeDiscards.insert(id).inserted else { return false }
-            defer { activeDiscards.remove(id) }
+            defer {
+                activeDiscards.remove(id)
+                discardEnds.signal()
+            }
             do { try await discard(extent, in: registry, while: mayContinue) } catch is RoomWasTaken { return false }
         }
         return true
@@ -62,7 +65,7 @@ extension StorageAccess {
         allocationCounts[disk, default: 0] += 1
         defer { allocationCounts[disk] = allocationCounts[disk].flatMap { $0 > 1 ? $0 - 1 : nil } }
         let deadline = ContinuousClock.now + .seconds(20)
-        while activeDiscards.contains(disk), ContinuousClock.now < deadline, await pause(for: .milliseconds(10)) {}
+        await discardEnds.wait(within: deadline - .now) { !activeDiscards.contains(disk) }
         let own = await registry.state?.discardLeases(on: disk).filter { $0.node == registry.nodeID } ?? []
         let remaining = await registry.awaitRelease(of: own, within: deadline - .now)
         return try await body(remaining.isEmpty && !activeDiscards.contains(disk))

@@ -116,15 +116,12 @@ extension StorageAccess {
     /// - Throws: The last failure, after the timeout.
     @discardableResult
     package func awaitBackend(_ id: DiskID, within timeout: Duration = .seconds(20)) async throws -> SharedDisk {
-        let deadline = ContinuousClock.now + timeout
-        while true {
+        try await retry(within: timeout, every: .milliseconds(200)) {
             await updateBackends()
-            do {
-                guard backend(of: id) != nil else {
-                    throw APIError(.notFound, "\(name) has no data path for the disk \(id). See: journalctl -u apusd", node: name)
-                }
-                return try await disk(id)
-            } catch { guard ContinuousClock.now < deadline, await pause(for: .milliseconds(200)) else { throw error } }
+            guard backend(of: id) != nil else {
+                throw APIError(.notFound, "\(name) has no data path for the disk \(id). See: journalctl -u apusd", node: name)
+            }
+            return try await disk(id)
         }
     }
 }

@@ -13,11 +13,11 @@ extension StorageAccess {
         guard found.byteCount < found.arrayByteCount, let kernel = path(of: id) as? KernelDiskPath else { return found }
         try await kernel.session.rescan(found.lun)
         // NVMe controllers rescan in the background.
-        let end = ContinuousClock.now + .seconds(10)
-        repeat {
+        let hasNewSize = try await poll(within: .seconds(10), every: .milliseconds(500)) { () -> Bool in
             found = try await disk(id)
-            if found.byteCount == found.arrayByteCount { return found }
-        } while await pause(for: .milliseconds(500)) && ContinuousClock.now < end
+            return found.byteCount == found.arrayByteCount
+        }
+        if hasNewSize { return found }
         throw APIError(
             .failed, "The block device of \(id) on \(name) kept its old size after a rescan. Check its paths: multipath -ll", node: name)
     }

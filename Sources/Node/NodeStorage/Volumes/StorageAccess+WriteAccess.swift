@@ -1,5 +1,6 @@
 import ClusterModel
 import DataPath
+import Executors
 
 extension StorageAccess {
     /// Waits up to 10 seconds until this node has registered with the volumes.
@@ -20,10 +21,11 @@ extension StorageAccess {
     private func waitForAdmission(on paths: Set<DataPathID>, until isAdmitted: (DataPathID, [DiskID]) -> Bool) async throws {
         let end = ContinuousClock.now + .seconds(10)
         for path in paths {
-            while ContinuousClock.now < end, let session = try await servedLink(on: path)?.session {
-                if isAdmitted(path, session.status.disks.filter { $0.state == .served }.map(\.disk)) { break }
-                try await Task.sleep(for: .milliseconds(50))
+            let isDone = try await poll(within: end - .now, every: .milliseconds(50)) { () -> Bool in
+                guard let session = try await servedLink(on: path)?.session else { return true }
+                return isAdmitted(path, session.status.disks.filter { $0.state == .served }.map(\.disk))
             }
+            guard isDone else { return try Task.checkCancellation() }
         }
     }
 }

@@ -23,6 +23,7 @@ package actor StorageAccess {
     var imageRemovals: Set<ImageName> = []
     /// The volumes on which this node is discarding freed space.
     var activeDiscards: Set<DiskID> = []
+    let discardEnds = Broadcast()
     /// The number of allocations in progress on each volume. They interrupt its discards.
     var allocationCounts: [DiskID: Int] = [:]
     private let node: NodeName

@@ -22,14 +22,13 @@ extension VolumeAllocator {
 
     /// Frees the space of a VM whose purge is committed. If that fails, the space is freed when an allocation needs it.
     package func finishPurge(of id: UUID) async {
-        let deadline = ContinuousClock.now + .seconds(30)
         var reason = "The coordinator has not received the deletion."
-        repeat {
-            do { try await purge(id) } catch { reason = error.message }
-            if let state = await registry.state, state.deletedMachines?.contains(where: { $0.machine.definition.id == id }) != true {
-                return
-            }
-        } while await pause(for: .milliseconds(200)) && ContinuousClock.now < deadline
+        let isPurged = await poll(within: .seconds(30), every: .milliseconds(200)) { () -> Bool in
+            do throws(APIError) { try await purge(id) } catch { reason = error.message }
+            guard let state = await registry.state else { return false }
+            return state.deletedMachines?.contains { $0.machine.definition.id == id } != true
+        }
+        guard !isPurged else { return }
         logger.warning("the space of a purged VM will be freed later", metadata: ["reason": "\(reason)"])
     }
 
@@ -37,21 +36,20 @@ extension VolumeAllocator {
     func remove(_ request: RoomOrder, stage: (ClusterState) -> RemovalStage) async throws(APIError) {
         try await requireQuorum(to: "write volume metadata")
         guard case .failure(var failure) = await Result(of: { () async throws(APIError) in try await change(request) }) else { return }
-        let deadline = ContinuousClock.now + .seconds(30)
-        while let view = await registry.view {
-            let current = stage(view.state)
-            if current == .complete { return }
-            if current == .notStarted, view.standing.isCurrent { break }
-            if current == .committed, gate.mayStart {
-                do throws(APIError) {
-                    try await change(request)
-                    return
-                } catch { failure = error }
-            }
-            if ContinuousClock.now < deadline, await pause(for: .milliseconds(500)) { continue }
-            guard current == .committed else { break }
-            return logger.warning("the space of a removed object will be freed later", metadata: ["reason": "\(failure)"])
+        var current = RemovalStage.notStarted
+        let isComplete = await poll(within: .seconds(30), every: .milliseconds(500)) { () -> Bool? in
+            guard let view = await registry.view else { return false }
+            current = stage(view.state)
+            if current == .complete { return true }
+            if current == .notStarted, view.standing.isCurrent { return false }
+            guard current == .committed, gate.mayStart else { return nil }
+            do throws(APIError) {
+                try await change(request)
+                return true
+            } catch { failure = error }
+            return nil
         }
-        throw failure
+        guard isComplete ?? (current == .committed) else { throw failure }
+        if isComplete == nil { logger.warning("the space of a removed object will be freed later", metadata: ["reason": "\(failure)"]) }
     }
 }

@@ -26,7 +26,7 @@ package actor VolumeMonitor: NodeComponent {
     /// Runs until it is cancelled. It checks once a minute, and after a configuration change while there are warnings.
     package func run() async {
         conditions.beginTakeover(at: clock.now)
-        while await pause(about: .seconds(5)) {
+        for await _ in ticks(every: .seconds(5)) {
             guard gate.mayStart, let state = await registry.state else { continue }
             if let lastCheck, ContinuousClock.now - lastCheck.time < .seconds(60), warnings.isEmpty || lastCheck.index == state.appliedIndex
             {

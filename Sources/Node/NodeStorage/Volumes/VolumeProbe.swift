@@ -35,7 +35,7 @@ package actor VolumeProbe {
     /// Runs until it is canceled.
     package func run() async {
         await withDiscardingTaskGroup { group in
-            while await pause(about: Self.interval) {
+            for await _ in ticks(every: Self.interval) {
                 let volumes = await context.engine.view?.state.volumes ?? [:]
                 paths = paths.filter { volumes[$0.key] != nil }
                 rejectingPaths.formIntersection(paths.values.flatMap(\.keys))
@@ -75,13 +75,15 @@ package actor VolumeProbe {
     /// Repeats the read until it succeeds, or the volume or the session is gone.
     private func probe(_ id: DiskID) async {
         defer { pending[id] = nil }
-        while let member = context.member, await context.engine.view?.state.disks[id] != nil, let disk = await storage.connectedDisk(id) {
+        await poll(within: nil, every: .milliseconds(500)) { () -> Bool in
+            guard let member = context.member, await context.engine.view?.state.disks[id] != nil, let disk = await storage.connectedDisk(id)
+            else { return true }
             do {
                 _ = try await HeartbeatSectors(on: disk, cluster: member.clusterID, timeout: DiskPatience.question).resetRequest(
                     of: member.nodeID)
-                return
+                return true
             } catch { storage.logger.debug("cannot read a volume", metadata: ["disk": "\(id)", "error": "\(error)"]) }
-            guard await pause(for: .milliseconds(500)) else { return }
+            return false
         }
     }
 

@@ -52,6 +52,7 @@ package actor WriteProbe {
     private let context: ClusterContext
     private let storage: StorageAccess
     private let access: VolumeAccess
+    private let newResults = Broadcast()
     private var histories: [DiskID: History] = [:]
     /// The volumes whose first result a caller has already waited for.
     private var awaited: Set<DiskID> = []
@@ -64,7 +65,7 @@ package actor WriteProbe {
     /// Runs until it is canceled.
     package func run() async {
         await withDiscardingTaskGroup { group in
-            group.addTask { while await pause(about: .seconds(5)) { self.rounds.put(()) } }
+            group.addTask { for await _ in ticks(every: .seconds(5)) { self.rounds.put(()) } }
             for await _ in rounds {
                 guard let view = await context.engine.view, let node = context.member?.nodeID else { continue }
                 histories = histories.filter { view.state.disks[$0.key] != nil }
@@ -86,8 +87,7 @@ package actor WriteProbe {
         let untested = usable.map(\.disk).filter { histories[$0]?.hasResult != true && awaited.insert($0).inserted }
         if !untested.isEmpty {
             rounds.put(())
-            let deadline = ContinuousClock.now + .milliseconds(200)
-            while untested.contains(where: { histories[$0]?.hasResult != true }), .now < deadline, await pause(for: .milliseconds(5)) {}
+            await newResults.wait(within: .milliseconds(200)) { untested.allSatisfy { histories[$0]?.hasResult == true } }
         }
         return usable.reduce(into: [:]) { $0[$1.disk] = (histories[$1.disk] ?? History()).fault(ofVolume: $1.label, at: .now) }
     }
@@ -101,5 +101,6 @@ package actor WriteProbe {
         let outcome = isReadOnly ? .writeProtected : await WriteTestSector(on: disk, of: node).test(volume: volume)
         if outcome != .written { storage.logger.info("a test write failed", metadata: ["disk": "\(id)", "result": "\(outcome)"]) }
         histories[id]?.record(outcome)
+        newResults.signal()
     }
 }

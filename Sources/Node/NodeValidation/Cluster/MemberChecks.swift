@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import Membership
 import NodeContext
@@ -177,16 +178,16 @@ enum MemberTests: TestFamily {
 
     /// The configuration changes while nodes are asked one after the other, so it is asked again until all are at the same change.
     private static func configuration(_ context: StepContext) async throws -> TestOutcome {
-        var evidence = await context.askMembers()
-        var witness = await witnessIndex(evidence, context)
-        for _ in 0..<12 {
-            let newest = evidence.best?.index ?? 0
-            if evidence.members.values.allSatisfy({ $0.index == newest }), witness.map({ $0 >= newest }) ?? true { break }
-            try await Task.sleep(for: .milliseconds(250))
-            evidence = await context.askMembers()
-            witness = await witnessIndex(evidence, context)
+        var count = 0
+        let outcome = await poll(within: nil, every: .milliseconds(250)) { () -> TestOutcome? in
+            let evidence = await context.askMembers()
+            let (witness, newest) = (await witnessIndex(evidence, context), evidence.best?.index ?? 0)
+            let isCurrent = evidence.members.values.allSatisfy { $0.index == newest } && (witness ?? newest) >= newest
+            count += 1
+            return isCurrent || count > 12 ? configuration(evidence, witnessIndex: witness) : nil
         }
-        return configuration(evidence, witnessIndex: witness)
+        guard let outcome else { throw CancellationError() }
+        return outcome
     }
 
     /// As any node reads it that can; that a node cannot is for `cluster/witness` to say.

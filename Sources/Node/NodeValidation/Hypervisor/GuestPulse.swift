@@ -75,12 +75,7 @@ final class GuestPulse: Sendable {
     ///
     /// - Returns: What had come by then, or until the deadline.
     func wait(for count: Int, within deadline: Duration) async -> Signs {
-        let end = ContinuousClock.now + deadline
-        while ContinuousClock.now < end, !Task.isCancelled {
-            let now = now
-            if now.count >= count || now.isOver || now.hasBrokenMemory { return now }
-            await pause(for: .milliseconds(2))
-        }
+        await poll(within: deadline, every: .milliseconds(2)) { now.count >= count || now.isOver || now.hasBrokenMemory }
         return now
     }
 

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import DurableFiles
+import Executors
 import Foundation
 import Logging
 import NodeHost
@@ -205,8 +206,8 @@ actor ProbeGuests {
     private func resume(_ migration: UUID) async throws -> Double {
         guard let (id, arrival) = find(migration) else { throw ProbeProblem("The test VM was not found on this node.") }
         // The source is done when the last byte was acknowledged; QEMU here may need a moment more to say so.
-        let end = ContinuousClock.now + ProbePatience.probe
-        while ContinuousClock.now < end, try await arrival.machine.state.phase == .receiving { try await Task.sleep(for: .milliseconds(1)) }
+        try await poll(within: ProbePatience.probe, every: .milliseconds(1)) { try await arrival.machine.state.phase != .receiving }
+        try Task.checkCancellation()
         let took = try await arrival.machine.run(frames: [])
         guests[id]?.arrival?.resumedAt = .now
         await arrival.machine.local.set(.running)

@@ -62,7 +62,7 @@ struct InventoryCollector: Sendable {
         let disks = await volumes.mapAtOnce { volume -> DiskFacts in
             var disk = DiskFacts(id: volume.disk, path: "")
             do {
-                let status = try await within(ProbePatience.command, else: ProbeProblem("The volume does not respond.")) {
+                let status = try await withTimeout(ProbePatience.command, else: ProbeProblem("The volume does not respond.")) {
                     try await context.storage.findStatus(of: volume.disk)
                 }
                 if let status { disk = StorageCollector.disk(status, target: "") }
@@ -114,7 +114,7 @@ struct InventoryCollector: Sendable {
         guard context.storage.hasWay else { return .success([]) }
         let problem = ProbeProblem("The SAN did not list its disks within \(ProbePatience.command.components.seconds) s.")
         do {
-            return .success(try await within(ProbePatience.command, else: problem) { try await context.storage.sanInventory() })
+            return .success(try await withTimeout(ProbePatience.command, else: problem) { try await context.storage.sanInventory() })
         } catch { return .failure(ProbeProblem("\(error)")) }
     }
 }

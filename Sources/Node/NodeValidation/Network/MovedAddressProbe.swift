@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import SwitchoverFrames
 import Synchronization
@@ -93,10 +94,9 @@ enum MovedAddressProbe {
 
         /// Waits until everything that came is counted: on a busy node the thread may be behind.
         func catchUp(within limit: Duration) async throws {
-            let (pauses, end) = (state.withLock { $0.pauses }, ContinuousClock.now + limit)
-            while state.withLock({ $0.pauses == pauses && $0.problem == nil }), ContinuousClock.now < end {
-                try await Task.sleep(for: .milliseconds(5))
-            }
+            let pauses = state.withLock { $0.pauses }
+            await poll(within: limit, every: .milliseconds(5)) { state.withLock { $0.pauses != pauses || $0.problem != nil } }
+            try Task.checkCancellation()
         }
 
         /// The thread alone has the socket, which is closed when it ends.

@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import NodeHost
 import SwitchoverFrames
@@ -11,19 +12,9 @@ enum VLANTests: TestFamily {
 
     private static func exchange(_ context: StepContext) async throws -> TestOutcome {
         let question = VLANQuestion(token: UUID())
-        var answers: [NodeName: VLANQuestion.Evidence] = [:]
-        try await withThrowingTaskGroup(of: Answer.self) { group in
-            for node in context.answering where context.isMember(node) {
-                group.addTask { Answer(node: node, evidence: try await context.ask(question, of: node)) }
-            }
-            for try await answer in group { answers[answer.node] = answer.evidence }
-        }
-        return judge(answers)
-    }
-
-    private struct Answer: Sendable {
-        var node: NodeName
-        var evidence: VLANQuestion.Evidence
+        let nodes = context.answering.filter(context.isMember)
+        let answers = try await nodes.concurrentMap { try await context.ask(question, of: $0) }
+        return judge(Dictionary(uniqueKeysWithValues: zip(nodes, answers)))
     }
 
     static func judge(_ answers: [NodeName: VLANQuestion.Evidence]) -> TestOutcome {
@@ -115,8 +106,7 @@ struct VLANQuestion: ProbeQuestion {
                 }
             }
         }
-        let end = ContinuousClock.now + Self.length
-        while !lanes.isEmpty, ContinuousClock.now < end {
+        await poll(within: Self.length, every: Self.pause) { () -> Bool in
             for lane in lanes {
                 for isFull in [false, true] {
                     let words = Array("\(token.uuidString)\n\(context.node)\n\(lane.name)\n\(isFull)".utf8)
@@ -125,9 +115,9 @@ struct VLANQuestion: ProbeQuestion {
                 }
                 listen()
             }
-            try await Task.sleep(for: Self.pause)
-            listen()
+            return lanes.isEmpty
         }
+        try Task.checkCancellation()
         return Evidence(lanes: lanes, problems: problems, heard: heard)
     }
 }

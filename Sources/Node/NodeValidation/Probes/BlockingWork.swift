@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import Synchronization
 
@@ -37,7 +38,7 @@ enum BlockingWork {
         thread.name = "file share"
         thread.start()
         let problem = ProbeProblem("\(what) timed out after \(limit.components.seconds) s. The file server does not respond.")
-        return try await within(limit, else: problem) {
+        return try await withTimeout(limit, else: problem) {
             for await answer in answers { return try answer.get() }
             throw CancellationError()
         }

@@ -21,20 +21,3 @@ enum ProbePatience {
     /// The most that a probe goes on when what it is to see has not come yet.
     static let probe = Duration.seconds(20)
 }
-
-/// - Parameter work: Ends when it is cancelled.
-/// - Throws: What the work throws, or the problem when it does not end in time.
-func within<Value: Sendable>(
-    _ limit: Duration, else problem: ProbeProblem, _ work: @escaping @Sendable () async throws -> Value
-) async throws -> Value {
-    try await withThrowingTaskGroup(of: Value.self) { group in
-        group.addTask { try await work() }
-        group.addTask {
-            try await Task.sleep(for: limit)
-            throw problem
-        }
-        defer { group.cancelAll() }
-        guard let value = try await group.next() else { throw CancellationError() }
-        return value
-    }
-}

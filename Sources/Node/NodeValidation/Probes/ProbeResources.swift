@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import Logging
 
@@ -37,10 +38,7 @@ actor ProbeResources {
             throw ProbeProblem("Tests already hold the maximum of \(Self.most) open resources on this node.")
         }
         let id = UUID()
-        let expiry = Task { [weak self] in
-            do { try await Task.sleep(for: lifetime) } catch { return }
-            await self?.expire(id)
-        }
+        let expiry = Task { [weak self] in if await pause(for: lifetime) { await self?.expire(id) } }
         resources[id] = Resource(run: run, clause: clause, giveBack: giveBack, expiry: expiry)
         return id
     }

@@ -96,16 +96,17 @@ actor ProbeTraces {
 
     /// Takes back whatever was left until cancelled; a SAN that cannot be reached is asked again.
     func keepClean() async {
-        var interval = Duration.seconds(1)
-        while !Task.isCancelled {
+        var (interval, remaining) = (1, 1)
+        for await _ in ticks(every: .seconds(1), startsNow: true) {
+            remaining -= 1
+            guard remaining == 0 else { continue }
             await withTaskGroup(of: Void.self) { group in
                 for trace in left.compactMap({ known[$0] }) { group.addTask { await self.clean(trace) } }
             }
             if left.isEmpty { complained = false }
             // A disk may be gone for good, and then there is no hurry.
-            interval = left.isEmpty ? .seconds(1) : min(interval * 2, .seconds(10))
-            // Ends early only when cancelled, and then the loop does.
-            await pause(about: interval)
+            interval = left.isEmpty ? 1 : min(interval * 2, 10)
+            remaining = interval
         }
     }
 

@@ -40,17 +40,8 @@ struct StepContext: Sendable {
     func askAll<Question: ProbeQuestion>(
         _ question: Question, of nodes: [NodeName], within deadline: Duration = ProbePatience.answer
     ) async -> [NodeName: Result<Question.Evidence, ProbeFailure>] {
-        await withTaskGroup(of: (NodeName, Result<Question.Evidence, ProbeFailure>).self) { group in
-            for node in nodes {
-                group.addTask {
-                    let answer: Result<Question.Evidence, ProbeFailure>
-                    do throws(ProbeFailure) { answer = .success(try await ask(question, of: node, within: deadline)) } catch {
-                        answer = .failure(error)
-                    }
-                    return (node, answer)
-                }
-            }
-            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+        await nodes.mapAtOnce { node in
+            await Result { () async throws(ProbeFailure) in try await ask(question, of: node, within: deadline) }
         }
     }
 
@@ -71,12 +62,14 @@ struct StepContext: Sendable {
     /// Asked once a run; a node that says nothing is left out, which the runner, or the judge, makes a finding of.
     func members() async throws -> ClusterEvidence {
         try await shared.once("members") {
-            var evidence = await askMembers()
+            var count = 0
             // When a node has just gone the others need a moment to decide among themselves.
-            for _ in 0..<16 where evidence.best?.isOpen != true {
-                try await Task.sleep(for: .milliseconds(250))
-                evidence = await askMembers()
+            let evidence = await poll(within: nil, every: .milliseconds(250)) { () -> ClusterEvidence? in
+                let evidence = await askMembers()
+                count += 1
+                return evidence.best?.isOpen == true || count > 16 ? evidence : nil
             }
+            guard let evidence else { throw CancellationError() }
             return evidence
         }
     }

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Logging
 import Validation
@@ -100,23 +101,15 @@ struct ValidationRunner: Sendable {
     private func collect() async -> CollectedFacts {
         var inventories: [NodeName: NodeInventory] = [:]
         var silent: [NodeName: String] = [:]
-        await withTaskGroup(of: (NodeName, Result<NodeInventory, ProbeFailure>).self) { group in
-            for target in targets {
-                group.addTask {
-                    let question = InventoryQuestion(shares: order.shares)
-                    let answer: Result<NodeInventory, ProbeFailure>
-                    do throws(ProbeFailure) {
-                        answer = .success(try await target.ask(question, run: order.id, within: Self.inventoryDeadline))
-                    } catch { answer = .failure(error) }
-                    return (target.node, answer)
-                }
-            }
-            for await (node, answer) in group {
-                switch answer {
-                case .success(let inventory) where inventory.node == node: inventories[node] = inventory
-                case .success(let inventory): silent[node] = "The node at this address identifies itself as \(inventory.node)."
-                case .failure(let failure): silent[node] = failure.reason
-                }
+        let question = InventoryQuestion(shares: order.shares)
+        let answers = await Dictionary(targets.map { ($0.node, $0) }) { $1 }.mapAtOnce { target in
+            await Result { () async throws(ProbeFailure) in try await target.ask(question, run: order.id, within: Self.inventoryDeadline) }
+        }
+        for (node, answer) in answers {
+            switch answer {
+            case .success(let inventory) where inventory.node == node: inventories[node] = inventory
+            case .success(let inventory): silent[node] = "The node at this address identifies itself as \(inventory.node)."
+            case .failure(let failure): silent[node] = failure.reason
             }
         }
         let subject = ValidationSubject(
@@ -171,7 +164,7 @@ struct ValidationRunner: Sendable {
         }
         do {
             let problem = ProbeProblem("The test timed out after \(test.deadline.components.seconds) s.")
-            outcome = outcome + (try await within(test.deadline, else: problem) { try await test.carryOut(step.target, context) })
+            outcome = outcome + (try await withTimeout(test.deadline, else: problem) { try await test.carryOut(step.target, context) })
         } catch {
             guard !Task.isCancelled else { return nil }
             outcome = outcome + Self.failure(of: step, error)

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import NodeClient
 import NodeIdentity
@@ -70,32 +71,24 @@ struct ValidationTarget: Sendable {
         _ question: Question, run: UUID, within deadline: Duration
     ) async throws(ProbeFailure) -> Question.Evidence {
         guard deadline > ProbePatience.beforeSign + ProbePatience.sign else { return try await answer(to: question, run, deadline) }
-        let result = await withTaskGroup(of: Result<Question.Evidence, ProbeFailure>?.self) { group in
-            group.addTask {
-                do throws(ProbeFailure) { return .success(try await answer(to: question, run, deadline)) } catch { return .failure(error) }
-            }
-            group.addTask { await silence(run).map { .failure($0) } }
-            defer { group.cancelAll() }
-            for await result in group { if let result { return result } }
-            return .failure(ProbeFailure(node: node, reason: "The request was canceled."))
+        return try await race { () async throws(ProbeFailure) in
+            try await answer(to: question, run, deadline)
+        } against: { () async throws(ProbeFailure) in
+            if let failure = await silence(run) { throw failure }
+            return nil
         }
-        return try result.get()
     }
 
     /// - Returns: Once the node does not even answer a question that costs it no work; nil when cancelled.
     private func silence(_ run: UUID) async -> ProbeFailure? {
-        while !Task.isCancelled {
-            do {
-                try await Task.sleep(for: ProbePatience.beforeSign)
-                do throws(ProbeFailure) { _ = try await answer(to: ClockQuestion(), run, ProbePatience.sign) } catch {
-                    try Task.checkCancellation()
-                    // A node that refuses the question is there; it does not know this one, or not from whoever asks.
-                    guard error.isSilence else { continue }
-                    return ProbeFailure(
-                        node: node, reason: "The node hangs or is unreachable: it does not respond to a liveness check. \(error.reason)",
-                        isSilence: true)
-                }
-            } catch { return nil }
+        for await _ in ticks(every: ProbePatience.beforeSign) {
+            do throws(ProbeFailure) { _ = try await answer(to: ClockQuestion(), run, ProbePatience.sign) } catch {
+                // A node that refuses the question is there; it does not know this one, or not from whoever asks.
+                guard error.isSilence, !Task.isCancelled else { continue }
+                return ProbeFailure(
+                    node: node, reason: "The node hangs or is unreachable: it does not respond to a liveness check. \(error.reason)",
+                    isSilence: true)
+            }
         }
         return nil
     }

@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import NodeStorage
 import SharedDisks
@@ -29,10 +30,7 @@ enum DiskProbes {
         _ context: ProbeContext, _ disk: DiskID, _ work: @escaping @Sendable () async throws -> Value
     ) async throws -> Value {
         let task = Task { try await work() }
-        let stop = Task {
-            try await Task.sleep(for: longestWriting)
-            task.cancel()
-        }
+        let stop = SharedTimer(at: .now + longestWriting) { task.cancel() }
         defer { stop.cancel() }
         // Without the value, for those who only wait for its end.
         let whole = Task {

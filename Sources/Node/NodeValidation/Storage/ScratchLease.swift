@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import NodeStorage
 import SharedDisks
@@ -137,12 +138,16 @@ struct ScratchTrace: ProbeTrace {
 
     /// For the end of a run that was cut short: other nodes stop writing at the same moment, so it is looked at until nothing comes any more.
     func settle(on disk: SharedDisk) async throws {
-        for _ in 0..<10 {
-            try await restore(on: disk)
-            try await Task.sleep(for: .milliseconds(300))
-            if try await restore(on: disk) == 0 { return }
+        var count = 0
+        try await restore(on: disk)
+        try await Task.sleep(for: .milliseconds(300))
+        let isSettled = try await poll(within: nil, every: .milliseconds(300)) { () -> Bool in
+            if try await restore(on: disk) == 0 { return true }
+            count += 1
+            guard count < 10 else { throw ProbeProblem("Test data is still being written to the scratch area of \(disk.id).") }
+            return false
         }
-        throw ProbeProblem("Test data is still being written to the scratch area of \(disk.id).")
+        guard isSettled else { throw CancellationError() }
     }
 }
 

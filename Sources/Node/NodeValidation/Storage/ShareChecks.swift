@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import Validation
 import ValidationReport
@@ -228,15 +229,9 @@ private struct ShareWork {
     }
 
     private func locks(_ question: ShareLockQuestion, _ node: NodeName, within patience: Duration) async throws -> Bool {
-        let end = ContinuousClock.now + patience
-        repeat {
-            if let lock = try await context.ask(question, of: node).lock {
-                _ = try await context.ask(ShareUnlockQuestion(lock: lock), of: node)
-                return true
-            }
-            try await Task.sleep(for: .milliseconds(200))
-        } while ContinuousClock.now < end
-        return false
+        let lock = try await poll(within: patience, every: .milliseconds(200), for: { try await context.ask(question, of: node).lock })
+        if let lock { _ = try await context.ask(ShareUnlockQuestion(lock: lock), of: node) } else { try Task.checkCancellation() }
+        return lock != nil
     }
 
     func sync() async throws -> TestOutcome {

@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import Glibc
 import NodeStorage
@@ -209,9 +210,10 @@ struct ShareWatchQuestion: ProbeQuestion {
             let end = ContinuousClock.now + .milliseconds(milliseconds)
             var evidence = Evidence(reads: 0, seen: 0, mixed: 0, missing: 0)
             var last: UInt64?
+            _ = try pollBlocking(until: end, every: .milliseconds(1)) { try File.contents(path) }
             while ContinuousClock.now < end {
                 guard let bytes = try File.contents(path) else {
-                    if last != nil { evidence.missing += 1 } else { usleep(1_000) }
+                    if last != nil { evidence.missing += 1 }
                     continue
                 }
                 evidence.reads += 1

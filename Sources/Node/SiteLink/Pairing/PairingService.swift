@@ -34,7 +34,7 @@ package struct PairingService: ClusterComponent {
             group.addTask { await server.run() }
             var reported: String?
             var checkedAuthority: String?
-            repeat {
+            for await _ in ticks(every: Self.pollInterval, startsNow: true) {
                 guard let view = await registry.view, let sites = view.state.sites else {
                     server.listener.close()
                     continue
@@ -53,7 +53,7 @@ package struct PairingService: ClusterComponent {
                     if reported != "\(error)" { logger.error("failed to set up the site link, retrying", metadata: ["reason": "\(error)"]) }
                     reported = "\(error)"
                 }
-            } while await pause(about: Self.pollInterval)
+            }
         }
     }
 

@@ -55,13 +55,9 @@ struct CephImageTrace: ProbeTrace {
 
     func takeBack(_ storage: StorageAccess) async throws {
         let client = try await CephClient.connect(to: try image(in: storage))
-        let deadline = ContinuousClock.now + .seconds(10)
-        while true {
-            do { return try await client.removeImage() } catch {
-                if error.code == ENOENT { return }
-                // The clients close the image in the background.
-                guard error.code == EBUSY, .now < deadline, await pause(for: .milliseconds(500)) else { throw error }
-            }
+        // The clients close the image in the background.
+        do { try await client.removeImage(retryingFor: .seconds(10), every: .milliseconds(500)) } catch {
+            if error.code != ENOENT { throw error }
         }
     }
 }

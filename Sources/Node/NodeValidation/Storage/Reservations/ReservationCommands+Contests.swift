@@ -9,11 +9,10 @@ extension ReservationCommands {
     /// The round of a witness's owner (Docs/decisions/0019-witness-arbitration.md): write the heartbeat, then read the reservation.
     func beat(_ time: Duration, _ interval: Duration, _ place: ReservationPlace) async -> ReservationAnswer {
         var answer = ReservationAnswer()
-        let end = ContinuousClock.now + time
         var counter: UInt64 = 0
-        var last = ContinuousClock.now
-        while ContinuousClock.now < end, !Task.isCancelled {
-            let start = ContinuousClock.now
+        var (last, start) = (ContinuousClock.now, ContinuousClock.now)
+        await poll(within: time, every: start + interval - .now) { () -> Bool in
+            start = .now
             counter += 1
             do {
                 try await place.disk.write(
@@ -26,27 +25,26 @@ extension ReservationCommands {
                 guard holder == own else {
                     answer.result = .failed
                     answer.words = "After \(counted(counter, "round")), the reservation holder was \(holder.map { "\($0)" } ?? "not set")."
-                    return answer
+                    return true
                 }
             } catch {
                 // Told to stop in the middle of a round.
-                guard !Task.isCancelled else { return answer }
+                guard !Task.isCancelled else { return true }
                 answer.result = .failed
                 answer.words = "\(error)"
-                return answer
+                return true
             }
             answer.rounds.append(Self.milliseconds(since: start))
-            try? await Task.sleep(until: start + interval)
+            return false
         }
         return answer
     }
 
     func watch(_ owner: ReservationKey, _ time: Duration, _ place: ReservationPlace) async throws -> ReservationAnswer {
         var seen = ReservationAnswer.Watching()
-        let end = ContinuousClock.now + time
         var last = try await place.read(ReservationPlace.heartbeatBlock)
         var lastMove = ContinuousClock.now
-        while ContinuousClock.now < end, !Task.isCancelled {
+        try await poll(within: time, every: .milliseconds(50)) { () -> Bool in
             do {
                 try await place.reservations.reserve(own, until: place.deadline)
                 seen.wins += 1
@@ -65,35 +63,30 @@ extension ReservationCommands {
             if let holder = try await place.look().holder, holder != owner, !seen.strangers.contains(holder) {
                 seen.strangers.append(holder)
             }
-            await pause(for: .milliseconds(50))
+            return false
         }
         return ReservationAnswer(watching: seen)
     }
 
     /// The disk itself gives the signal, so that all start within the time of one command. Who has the disk already keeps it from the other one.
     func challenge(_ owner: ReservationKey, _ time: Duration, _ place: ReservationPlace) async throws -> ReservationAnswer {
-        let end = ContinuousClock.now + time
-        while ContinuousClock.now < end, !Task.isCancelled {
-            guard let holder = try await place.look().holder else {
-                await pause(for: .milliseconds(1))
-                continue
-            }
-            let start = ContinuousClock.now
-            guard holder == owner || holder == own else { return ReservationAnswer(.conflict, "Another node was faster.") }
-            var answer: ReservationAnswer
-            do { answer = try await fence(owner, place) } catch let error as ReservationError {
-                switch error {
-                case .conflict: answer = ReservationAnswer(.conflict, "\(error)")
-                case .interrupted, .preempted:
-                    // Another challenger's barrier came between: who holds the disk says whether it was done.
-                    answer = try await place.look().holder == own ? ReservationAnswer() : ReservationAnswer(.conflict, "\(error)")
-                default: throw error
-                }
-            }
-            answer.milliseconds = Self.milliseconds(since: start)
-            return answer
+        guard let holder = try await poll(within: time, every: .milliseconds(1), for: { try await place.look().holder }) else {
+            return ReservationAnswer(.failed, "The owner did not reserve the disk in time.")
         }
-        return ReservationAnswer(.failed, "The owner did not reserve the disk in time.")
+        let start = ContinuousClock.now
+        guard holder == owner || holder == own else { return ReservationAnswer(.conflict, "Another node was faster.") }
+        var answer: ReservationAnswer
+        do { answer = try await fence(owner, place) } catch let error as ReservationError {
+            switch error {
+            case .conflict: answer = ReservationAnswer(.conflict, "\(error)")
+            case .interrupted, .preempted:
+                // Another challenger's barrier came between: who holds the disk says whether it was done.
+                answer = try await place.look().holder == own ? ReservationAnswer() : ReservationAnswer(.conflict, "\(error)")
+            default: throw error
+            }
+        }
+        answer.milliseconds = Self.milliseconds(since: start)
+        return answer
     }
 
     /// Several writes at a time, each worker on a block of its own, until the disk refuses one.
@@ -131,10 +124,8 @@ extension ReservationCommands {
     func fenceAndWatch(_ victim: ReservationKey, _ time: Duration, _ place: ReservationPlace) async throws -> ReservationAnswer {
         var landing = ReservationAnswer.Landing(sawWrites: false, readings: 0, changes: [])
         let first = try await place.readStream()
-        let patience = ContinuousClock.now + ProbePatience.probe / 2
-        while !landing.sawWrites, ContinuousClock.now < patience, !Task.isCancelled {
-            landing.sawWrites = try await place.readStream() != first
-            if !landing.sawWrites { await pause(for: .milliseconds(5)) }
+        landing.sawWrites = try await poll(within: ProbePatience.probe / 2, every: .milliseconds(5)) {
+            try await place.readStream() != first
         }
         // The writer is to be in full swing.
         await pause(for: .milliseconds(50))
@@ -144,12 +135,12 @@ extension ReservationCommands {
         let fenced = ContinuousClock.now
         var last = try await place.readStream()
         landing.readings = 1
-        while ContinuousClock.now < fenced + time, !Task.isCancelled {
-            await pause(for: .milliseconds(20))
+        try await poll(within: fenced + time - .now, every: .milliseconds(20)) { () -> Bool in
             let now = try await place.readStream()
             landing.readings += 1
             if now != last { landing.changes.append(Self.milliseconds(since: fenced)) }
             last = now
+            return false
         }
         answer.landing = landing
         return answer

@@ -107,15 +107,13 @@ actor ReservationSession {
     private func watch(_ held: UUID, _ resources: ProbeResources) {
         heldAs = held
         idleWatch = Task { [weak self] in
-            while let idle = await self?.idle {
-                guard idle < Self.patience else {
-                    // What it could not take back it has handed over to the traces.
-                    _ = try? await resources.giveBack(held)
-                    return
-                }
-                // Ends early only when it is cancelled because the seat is left, and then there is no idle time any more.
-                await pause(for: Self.patience - idle + .milliseconds(10))
+            var idle: Duration?
+            let isOver = await poll(within: nil, every: Self.patience - (idle ?? .zero) + .milliseconds(10)) { () -> Bool in
+                idle = await self?.idle
+                return idle.map { $0 >= Self.patience } ?? true
             }
+            // What it could not take back it has handed over to the traces.
+            if isOver, idle != nil { _ = try? await resources.giveBack(held) }
         }
     }
 

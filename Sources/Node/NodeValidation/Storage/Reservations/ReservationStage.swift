@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import SCSI
 import Validation
@@ -28,8 +29,7 @@ private actor SeatKeeper {
 
     /// Until it is cancelled.
     func keep(_ context: StepContext) async {
-        while !Task.isCancelled {
-            do { try await Task.sleep(for: Self.interval) } catch { return }
+        for await _ in ticks(every: Self.interval) {
             await withTaskGroup(of: Void.self) { group in
                 for (seat, node) in seats {
                     // A node that does not answer is told of by the question that waits for it.
