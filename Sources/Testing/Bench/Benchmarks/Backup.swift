@@ -93,7 +93,6 @@ extension Bench {
     }
 
     private func check(_ words: [String], on node: LabNode) async throws {
-        let result = try await node.exec(words, seconds: 1_800)
-        guard result.isSuccess else { throw BenchError("\(words.joined(separator: " ")) failed: \(result.errors)") }
+        try await node.member.check(words, seconds: 1_800)
     }
 }

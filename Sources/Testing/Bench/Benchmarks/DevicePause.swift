@@ -60,8 +60,7 @@ extension Bench {
         let probe = ["unshare", "--net", "ip", "link", "add", "name", "probe", "type", "bridge", "vlan_filtering", "1"]
         guard try await apus.lab.client.exec(probe).isSuccess else { return false }
         for node in apus.lab.nodes {
-            let result = try await node.exec(["sh", "-c", "ip link add name bench0 up type veth peer name bench1 && ip link set bench1 up"])
-            guard result.isSuccess else { throw BenchError("Failed to create an uplink on \(node.name): \(result.errors)") }
+            try await node.member.check(["sh", "-c", "ip link add name bench0 up type veth peer name bench1 && ip link set bench1 up"])
         }
         try await apus.run(["network", "add", "tagged", "--uplink", "bench0", "--vlan", "5"])
         return true

@@ -10,30 +10,34 @@ extension Bench {
         let client = try apus.client("n1")
         let definition = try apus.definition("path", GuestShape(memoryMiB: 512, dirty: nil), mac: "52:54:00:77:03:01")
         let created = try await client.createMachine(CreateMachineRequest(definition: definition))
-        do {
-            let rows = try await diskPath(benchmark, created.machine)
+        return try await withCleanup {
+            try await diskPath(benchmark, created.machine)
+        } cleanup: {
             try await client.deleteMachine(definition.name)
-            return rows
-        } catch {
-            try? await client.deleteMachine(definition.name)
-            throw error
         }
     }
 
+    /// Gives the programs of a node access to the disk of a stopped VM, as the node service does for its QEMU.
+    ///
+    /// - Returns: The URL of the disk for `qemu-img`.
+    func export(_ machine: VirtualMachine, on node: LabNode) throws -> String {
+        try JSONEncoder().encode(machine.extents).write(to: exportFile(of: machine, on: node))
+        return "nbd+unix:///\(machine.definition.id.uuidString.lowercased())/root?socket=/run/apus/diskd/nbd.sock"
+    }
+
+    private func exportFile(of machine: VirtualMachine, on node: LabNode) -> URL {
+        URL(filePath: node.runtimeFolder + "/diskd/exports/\(machine.definition.id.uuidString.lowercased()).json")
+    }
+
     private func diskPath(_ benchmark: Benchmark, _ machine: VirtualMachine) async throws -> [Row] {
-        let id = machine.definition.id.uuidString.lowercased()
         let node = try apus.lab.node("n1")
-        // As the node service lets a machine's QEMU in.
-        let exports = node.runtimeFolder + "/diskd/exports/\(id).json"
-        try JSONEncoder().encode(machine.extents).write(to: URL(filePath: exports))
-        defer { try? FileManager.default.removeItem(atPath: exports) }
-        let ours = "nbd+unix:///\(id)/root?socket=/run/apus/diskd/nbd.sock"
+        let ours = try export(machine, on: node)
+        defer { try? FileManager.default.removeItem(at: exportFile(of: machine, on: node)) }
         // A disk that is not reserved, at the same target.
         let (user, secret) = apus.lab.sanCredentials
         // The name that qemu-img logs in with, and cannot be told another.
         let bind = "tgtadm --lld iscsi --mode target --op bind --tid 1 -Q iqn.2008-11.org.linux-kvm"
-        let bound = try await apus.lab.san.exec(bind.split(separator: " ").map(String.init))
-        guard bound.isSuccess else { throw BenchError("tgtadm failed with code \(bound.code): \(bound.errors)") }
+        try await apus.lab.san.check(bind.split(separator: " ").map(String.init))
         let theirs = "iscsi://\(user)%\(secret)@\(LabNetwork.sanAddress):3260/\(apus.lab.sanTarget)/3"
         var rows: [Row] = []
         for (name, isWrite, depth) in [("read", false, 1), ("write", true, 1), ("read", false, 16), ("write", true, 16)] {
@@ -53,15 +57,11 @@ extension Bench {
 
     /// For 10,000 requests; the machine's disk is larger than they reach.
     func seconds(_ image: String, _ isWrite: Bool, _ depth: Int, _ node: LabNode, format: String = "raw") async throws -> Double {
-        let words =
-            ["qemu-img", "bench", "-f", format, "-t", "none", "-s", "4096", "-c", "10000", "-d", String(depth)] + (isWrite ? ["-w"] : [])
-            + [
-                image
-            ]
-        let result = try await node.exec(words, seconds: 120)
+        let words = ["qemu-img", "bench", "-f", format, "-t", "none", "-s", "4096", "-c", "10000", "-d", String(depth)]
+        let output = try await node.member.check(words + (isWrite ? ["-w", image] : [image]), seconds: 120)
         // "Run completed in 1.234 seconds."
-        guard result.isSuccess, let number = result.output.split(separator: " ").compactMap({ Double($0) }).last else {
-            throw BenchError("qemu-img bench failed with code \(result.code): \(result.errors)\(result.output.suffix(300))")
+        guard let number = output.split(separator: " ").compactMap({ Double($0) }).last else {
+            throw BenchError("qemu-img bench printed no duration: \(output.suffix(300))")
         }
         return number
     }

@@ -18,17 +18,14 @@ extension Bench {
         }
         try await overLimitedLink(Self.drainRate) {
             for count in plan(benchmark).boots {
-                do {
+                try await withCleanup {
                     for (number, name) in names.enumerated() { try await bootIdle(name, number: number + 1) }
                     var route = Route()
                     try await sampler.measure(
                         count, ours: { try await drain(names, &route) },
                         peer: { try await lineRate(from: route.source, to: route.destination, seconds: 1.5) })
+                } cleanup: {
                     for name in names { try await removeIdle(name) }
-                } catch {
-                    // What went wrong first is what matters; a machine that stays behind ends with its lab.
-                    for name in names { try? await removeIdle(name) }
-                    throw error
                 }
             }
         }

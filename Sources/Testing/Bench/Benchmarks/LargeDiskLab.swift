@@ -37,7 +37,7 @@ struct LargeDiskLab: Sendable {
         let sites = try await SiteBench.pairedSites(settings)
         let node = try sites.hq.node("n1")
         let lab = LargeDiskLab(
-            sites: sites, disk: disk, node: node, client: NodeClient(socketPath: node.apiSocket).waiting(.seconds(1_800)))
+            sites: sites, disk: disk, node: node, client: node.client.waiting(.seconds(1_800)))
         let definition = VMDefinition(
             name: lab.vm, id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: GuestShape.cpuModel, machineType: GuestShape.machineType,
             firmware: .bios, disks: [VMDisk(name: "data", byteCount: disk.sizeGiB << 30, isThin: true)], interfaces: [])

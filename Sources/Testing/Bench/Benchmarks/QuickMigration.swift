@@ -16,22 +16,13 @@ extension Bench {
     func overLimitedLink<Result>(_ rate: String, _ body: () async throws -> Result) async throws -> Result {
         guard let limit = BitRate(rate) else { throw BenchError("\(rate) is not a valid rate.") }
         try await apus.lab.limit(to: limit)
-        do {
-            let result = try await body()
-            try await apus.lab.limit(to: nil)
-            return result
-        } catch {
-            // The lab may serve other benchmarks; that its link could not be freed shows in theirs, the first error counts here.
-            try? await apus.lab.limit(to: nil)
-            throw error
-        }
+        return try await withCleanup(body) { try await apus.lab.limit(to: nil) }
     }
 
     private func limitedQuickMigration(_ benchmark: Benchmark) async throws -> [Row] {
         var (ours, line): ([Double], [Double]) = ([], [])
         // 1 MB a second: what was filled stays active, and the guest is alive.
-        try await apus.boot(GuestShape(memoryMiB: 8_192, dirty: (1_024, 1)))
-        do {
+        try await apus.withGuest(GuestShape(memoryMiB: 8_192, dirty: (1_024, 1))) {
             for run in 1...runs {
                 let (source, destination) = run % 2 == 1 ? ("n1", "n2") : ("n2", "n1")
                 let rate = try await lineRate(from: source, to: destination)
@@ -44,10 +35,6 @@ extension Bench {
                 // The source lets go of the machine a moment after the move, and refuses a machine of the same name until then.
                 try await Task.sleep(for: .seconds(2))
             }
-            try await apus.remove()
-        } catch {
-            try? await apus.remove()
-            throw error
         }
         return [try Row(benchmark.rawValue, unit: "Mbit/s", ours: ours, peer: "line rate (TCP)", peers: line)]
     }
@@ -60,12 +47,8 @@ extension Bench {
         let sink = try receiver.start([client, "sink"], seconds: 30)
         guard let address = receiver.address(on: .migration) else { throw BenchError("\(destination) has no migration address.") }
         // Until it listens: a connection that is refused is tried again.
-        var errors = ""
-        try await poll(within: .seconds(20), every: .milliseconds(100), else: BenchError("The line rate cannot be measured: \(errors)")) {
-            () -> Bool in
-            let sent = try await apus.lab.node(source).exec([client, "stream", address, "--seconds", "\(seconds)"], seconds: 20)
-            errors = sent.errors
-            return sent.isSuccess
+        _ = try await retry(within: .seconds(20), every: .milliseconds(100)) {
+            try await apus.lab.node(source).member.check([client, "stream", address, "--seconds", "\(seconds)"], seconds: 20)
         }
         // The last line; the first says that it listens.
         var result = try await sink.result()

@@ -43,7 +43,7 @@ struct ReplicationTrace {
     private func blocks(at time: Date) -> Double { (writes.last { $0.time <= time } ?? writes[0]).blocks }
 
     private mutating func recordPoint(after time: Date) async throws {
-        let client = NodeClient(socketPath: try lab.dr.node("n1").apiSocket)
+        let client = try lab.dr.node("n1").client
         let point = try await poll(within: .seconds(300), every: .seconds(1)) { () async throws -> RecoveryPoint? in
             guard let blocks = console.text.suffix(3_000).matches(of: /CHURN (\d+)\s/).last.flatMap({ Double($0.1) }) else {
                 throw BenchError("The guest has stopped writing: \(console.text.suffix(300))")

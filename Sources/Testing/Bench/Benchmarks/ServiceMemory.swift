@@ -10,7 +10,7 @@ extension Bench {
         let client = try apus.client("n1")
         let service = ServiceUsage(node: try apus.lab.node("n1"))
         var names: [VMName] = []
-        do {
+        return try await withCleanup {
             for number in 1...20 {
                 let mac = String(format: "52:54:00:77:02:%02x", number)
                 let definition = try apus.definition("defined-\(number)", GuestShape(memoryMiB: 512, dirty: nil), mac: mac)
@@ -31,16 +31,14 @@ extension Bench {
             let periods = try await service.activity(samples: runs, of: .seconds(5))
             let wakeups = periods.map(\.wakeupsPerSecond)
             progress("\(benchmark.rawValue)  at rest: \(wakeups.map(shortNumber).joined(separator: ", ")) wakeups/s")
-            for name in names { try await client.deleteMachine(name) }
             return [
                 try Row("apusd-wakeups", unit: "wakeups/s", ours: wakeups, goal: .medianAtMost(40)),
                 try Row("apusd-anonymous-memory", unit: "MB", ours: anonymous, goal: .medianAtMost(30)),
                 try Row(benchmark.rawValue, unit: "MB", ours: resident),
                 try Row("apusd-at-rest", unit: "% of a core", ours: periods.map(\.cpuPercentage)),
             ]
-        } catch {
-            for name in names { try? await client.deleteMachine(name) }
-            throw error
+        } cleanup: {
+            for name in names { try await client.deleteMachine(name) }
         }
     }
 }

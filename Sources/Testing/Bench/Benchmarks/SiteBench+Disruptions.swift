@@ -95,9 +95,7 @@ extension SiteBench {
     }
 
     private func newestPointTime() async throws -> Date {
-        let client = NodeClient(socketPath: try lab.dr.node("n1").apiSocket)
-        let points = try await client.call(Endpoints.recoveryPoints, VMName(GuestShape.name))
-        await client.close()
+        let points = try await lab.dr.node("n1").client.call(Endpoints.recoveryPoints, VMName(GuestShape.name))
         guard let time = points.map(\.capturedAt).max() else { throw BenchError("dr has no recovery point.") }
         return time
     }

@@ -108,7 +108,7 @@ struct SiteBench: Sendable {
     /// - Parameter keepsPoints: Uses a thin disk and the default failover, instead of a thick disk and `--commit`.
     private func failover(_ name: String, keepsPoints: Bool) async throws -> [Row] {
         let shape = GuestShape(memoryMiB: 512, dirty: nil, diskWorkloads: ["apus.writes=/dev/vda"])
-        let dr = NodeClient(socketPath: try lab.dr.node("n1").apiSocket)
+        let dr = try lab.dr.node("n1").client
         var seconds: [Double] = []
         for run in 1...settings.runs {
             let vm = try VMName("\(GuestShape.name)\(run)")
@@ -162,8 +162,7 @@ struct SiteBench: Sendable {
         let options = [
             "bs=1M", "iflag=fullblock,count_bytes", "oflag=seek_bytes", "conv=notrunc,fsync", "seek=\(offset)", "count=\(byteCount)",
         ]
-        let result = try await lab.san.exec(["dd", "if=/dev/urandom", "of=\(lab.backingFile(lun: 2))"] + options, seconds: 900)
-        guard result.isSuccess else { throw BenchError("Cannot fill the guest's disk: \(result.errors)") }
+        try await lab.san.check(["dd", "if=/dev/urandom", "of=\(lab.backingFile(lun: 2))"] + options, seconds: 900)
     }
 
     func replicate(_ vm: String, every interval: String = "30s") async throws {

@@ -11,8 +11,7 @@ extension Bench {
         let client = try apus.client("n1").waiting(.seconds(300))
         let image = "/var/lib/apus/thin-bench.img"
         // Nothing of it can be left out.
-        let written = try await node.exec(["dd", "if=/dev/urandom", "of=\(image)", "bs=1M", "count=1024"], seconds: 120)
-        guard written.isSuccess else { throw BenchError("dd failed: \(written.errors)") }
+        try await node.member.check(["dd", "if=/dev/urandom", "of=\(image)", "bs=1M", "count=1024"], seconds: 120)
         defer { try? FileManager.default.removeItem(atPath: node.stateFolder + "/thin-bench.img") }
         var made: [VMDefinition] = []
         func make(_ name: String, gibibytes: UInt64, isThin: Bool, from image: String?) async throws -> VirtualMachine {
@@ -29,8 +28,7 @@ extension Bench {
             }
             made.removeLast(count)
         }
-        let result: Result<[Row], any Error>
-        do {
+        return try await withCleanup {
             let thin = try await make("thin", gibibytes: 20, isThin: true, from: image)
             let thick = try await make("thick", gibibytes: 1, isThin: false, from: image)
             let target = try await make("target", gibibytes: 1, isThin: false, from: nil)
@@ -47,11 +45,7 @@ extension Bench {
                 clones.append(try await timed { _ = try await client.createMachine(request) })
                 try await removeLast(1)
                 let words = ["qemu-img", "convert", "-n", "-W", "-m", "8", "-f", "raw", "-O", "raw", urls[1], urls[2]]
-                copies.append(
-                    try await timed {
-                        let result = try await node.exec(words, seconds: 120)
-                        guard result.isSuccess else { throw BenchError("qemu-img failed: \(result.errors)") }
-                    })
+                copies.append(try await timed { try await node.member.check(words, seconds: 120) })
             }
             progress("\(benchmark.rawValue): made in \(creations.map(shortNumber)) s, cloned in \(clones.map(shortNumber)) s")
             var rows = [
@@ -70,18 +64,9 @@ extension Bench {
                 rows.append(
                     try Row("thin-disk-\(name)-32", unit: "s", ours: ours, peer: "a thick disk", peers: peer, goal: .ratioAtMost(1.18)))
             }
-            result = .success(rows)
-        } catch { result = .failure(error) }
-        do { try await removeLast(made.count) } catch { if case .success = result { throw error } }
-        return try result.get()
-    }
-
-    /// Lets programs on a node at a stopped machine's disk, as the node service lets its QEMU in.
-    ///
-    /// - Returns: Where it is for `qemu-img`.
-    private func export(_ machine: VirtualMachine, on node: LabNode) throws -> String {
-        let id = machine.definition.id.uuidString.lowercased()
-        try JSONEncoder().encode(machine.extents).write(to: URL(filePath: node.runtimeFolder + "/diskd/exports/\(id).json"))
-        return "nbd+unix:///\(id)/root?socket=/run/apus/diskd/nbd.sock"
+            return rows
+        } cleanup: {
+            try await removeLast(made.count)
+        }
     }
 }

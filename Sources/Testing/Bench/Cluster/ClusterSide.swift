@@ -26,7 +26,7 @@ struct ClusterSide: Sendable {
         return side
     }
 
-    func client(_ node: String) throws -> NodeClient { NodeClient(socketPath: try lab.node(node).apiSocket) }
+    func client(_ node: String) throws -> NodeClient { try lab.node(node).client }
 
     /// Returns when every node sees every other one, may change things, has its vote, and knows who holds the witness, if there is one.
     func waitUntilWhole(seconds: Int = 60) async throws {

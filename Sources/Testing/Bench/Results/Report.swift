@@ -1,3 +1,4 @@
+import ClusterAPI
 import Foundation
 
 /// Rows for people and for programs.
@@ -31,10 +32,8 @@ struct Report: Encodable {
 
     /// Atomically writes the JSON object that `Bench/run.py` reads.
     func write(to path: String) throws(BenchError) {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         do {
-            try encoder.encode(self).write(to: URL(fileURLWithPath: path), options: .atomic)
+            try APICoding.readableEncoder.encode(self).write(to: URL(fileURLWithPath: path), options: .atomic)
         } catch { throw BenchError("\(path): the results cannot be written: \(error.localizedDescription)") }
     }
 }

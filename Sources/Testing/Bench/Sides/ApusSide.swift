@@ -30,7 +30,7 @@ struct ApusSide: Side {
     }
 
     /// A node's operations, for everything that is not measured.
-    func client(_ node: String) throws -> NodeClient { NodeClient(socketPath: try lab.node(node).apiSocket) }
+    func client(_ node: String) throws -> NodeClient { try lab.node(node).client }
 
     func definition(_ name: String, _ shape: GuestShape, mac: String = GuestShape.mac) throws -> VMDefinition {
         guard let address = MACAddress(mac) else { throw BenchError("\(mac) is not a MAC address.") }
@@ -86,11 +86,7 @@ struct ApusSide: Side {
         let start = ContinuousClock.now
         let result = try await lab.node(source).exec(words, seconds: 120)
         let took = ContinuousClock.now - start
-        guard result.isSuccess else { throw BenchError("apus vm migrate failed: \(result.errors)\(result.output.suffix(2_000))") }
-        let status: MigrationStatus
-        do { status = try APICoding.decoder.decode(MigrationStatus.self, from: Data(result.output.utf8)) } catch {
-            throw BenchError("apus vm migrate printed unexpected output: \(result.output.prefix(300)) (\(error))")
-        }
+        let status: MigrationStatus = try decode(result, "apus vm migrate")
         let pause = try await timestamp("resumedAt", of: status.id, on: destination) - timestamp("stoppedAt", of: status.id, on: source)
         return Move(seconds: took / .seconds(1), blackoutMilliseconds: pause / 1_000, transferredBytes: status.record?.transferredBytes)
     }
@@ -114,8 +110,7 @@ struct ApusSide: Side {
 
     /// Runs `apus` on a node.
     func run(_ arguments: [String], on node: String = "n1") async throws {
-        let result = try await lab.node(node).exec([command] + arguments, seconds: 120)
-        guard result.isSuccess else { throw BenchError("apus \(arguments.joined(separator: " ")) failed: \(result.errors)") }
+        try await lab.node(node).member.check([command] + arguments, seconds: 120)
     }
 
     func remove() async throws {

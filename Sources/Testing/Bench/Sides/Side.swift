@@ -72,15 +72,11 @@ extension Side {
 
     /// Boots a guest, runs `body`, and removes the guest.
     func withGuest<Value>(_ guest: GuestShape, _ body: () async throws -> Value) async throws -> Value {
-        do {
+        try await withCleanup {
             try await boot(guest)
-            let value = try await body()
+            return try await body()
+        } cleanup: {
             try await remove()
-            return value
-        } catch {
-            // What went wrong first is what matters; a guest that stays behind ends with its lab.
-            try? await remove()
-            throw error
         }
     }
 }

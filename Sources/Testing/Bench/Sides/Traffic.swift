@@ -1,3 +1,4 @@
+import ClusterAPI
 import Foundation
 import Lab
 
@@ -56,7 +57,7 @@ struct Traffic: Sendable {
 /// Reads what a program printed as JSON.
 func decode<Value: Decodable>(_ result: CommandResult, _ program: String) throws -> Value {
     guard result.isSuccess else { throw BenchError("\(program) failed with code \(result.code): \(result.errors)\(result.output)") }
-    do { return try JSONDecoder().decode(Value.self, from: Data(result.output.utf8)) } catch {
+    do { return try APICoding.decoder.decode(Value.self, from: Data(result.output.utf8)) } catch {
         throw BenchError("\(program) printed unexpected output: \(result.output.prefix(300)) (\(error))")
     }
 }

@@ -76,8 +76,7 @@ struct VirshSide: Side {
     private static func makeAuthority(_ lab: Lab) async throws {
         let (first, second) = (try lab.node("n1"), try lab.node("n2"))
         let words = "req -x509 -newkey rsa:2048 -nodes -days 30 -subj /CN=bench -keyout /run/apus/ca-key.pem -out /run/apus/ca-cert.pem"
-        let result = try await first.exec(["openssl"] + words.split(separator: " ").map(String.init), seconds: 60)
-        guard result.isSuccess else { throw BenchError("openssl failed with code \(result.code): \(result.errors)") }
+        try await first.member.check(["openssl"] + words.split(separator: " ").map(String.init))
         for file in ["/ca-key.pem", "/ca-cert.pem"] {
             try FileManager.default.copyItem(atPath: first.runtimeFolder + file, toPath: second.runtimeFolder + file)
         }
@@ -113,11 +112,7 @@ struct VirshSide: Side {
     /// Runs virsh on a node and insists on success.
     @discardableResult
     private static func virsh(_ node: LabNode, _ words: [String], seconds: Int = 30) async throws -> String {
-        let result = try await node.exec(["virsh", "-q"] + words, seconds: seconds)
-        guard result.isSuccess else {
-            throw BenchError("virsh \(words.joined(separator: " ")) on \(node.name) failed with code \(result.code): \(result.errors)")
-        }
-        return result.output
+        try await node.member.check(["virsh", "-q"] + words, seconds: seconds)
     }
 
     func boot(_ shape: GuestShape) async throws {
