@@ -4,7 +4,7 @@ import Glibc
 struct FramesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "frames",
-        abstract: "Send numbered unicast, broadcast and VLAN-tagged Ethernet frames to a VM.",
+        abstract: "Send numbered unicast, broadcast and VLAN-tagged Ethernet frames to a VM in turn.",
         discussion: """
             The guest responds to each frame (EtherType 0x88B5, IEEE 802 local experimental). Prints {"unicast", "broadcast", "tagged",
             "taggedBroadcast"}, each with the numbers that `udp` prints. Example:
@@ -14,15 +14,9 @@ struct FramesCommand: ParsableCommand {
     @Option(help: "The interface to send from.") var interface: String
     @Option(help: "The VM's MAC address.") var mac: String
     @Option(help: "VLAN of the tagged frames.") var vlan: UInt16 = 5
-    @Option(help: "The duration in seconds. (default: until SIGTERM)") var seconds: Double?
-    @Option(help: "The time between two frames. The frame types alternate.") var intervalMs: Double = 2
-    @Option(help: "The maximum time to wait for the last responses.") var lingerMs: Double = 8_000
-    @OptionGroup var limit: RequestLimit
+    @OptionGroup var schedule: RequestSchedule
 
     func validate() throws {
-        if let seconds, !(seconds > 0 && seconds <= 86_400) { throw ValidationError("--seconds must be greater than 0 and at most 86400") }
-        guard intervalMs >= 0.01, intervalMs <= 60_000 else { throw ValidationError("--interval-ms must be 0.01 to 60000") }
-        guard lingerMs >= 0, lingerMs <= 60_000 else { throw ValidationError("--linger-ms must be 0 to 60000") }
         guard (1...4_094).contains(vlan) else { throw ValidationError("--vlan must be 1 to 4094") }
         guard machineAddress != nil else { throw ValidationError("--mac must be a MAC address such as 52:54:00:77:01:0a") }
     }
@@ -38,31 +32,17 @@ struct FramesCommand: ParsableCommand {
         Stop.onSignals()
         let socket = try PacketSocket(interface: interface)
         var probe = FrameProbe(machine: machineAddress ?? [], source: socket.address, vlan: vlan)
-        let deadline = Deadline(seconds: seconds)
-        let interval = UInt64(intervalMs * 1e6)
-        var due = Clock.monotonic()
-        var lastRequest = due
         var turn = 0
-        while !deadline.isReached {
-            let now = Clock.monotonic()
-            if now >= due {
-                if limit.allowsRequest(pending: probe.pending, idleNanoseconds: now - lastRequest) {
-                    let kind = FrameKind.allCases[turn % FrameKind.allCases.count]
-                    turn += 1
-                    if !socket.send(probe.question(kind, at: now)) { probe.sendErrors += 1 }
-                    lastRequest = now
-                }
-                due = max(due + interval, now)
-            }
-            if socket.isReadable(withinNanoseconds: deadline.remaining(until: due)) {
+        let end = schedule.run(
+            pending: { probe.pending }, isComplete: { probe.isComplete },
+            send: { now in
+                if !socket.send(probe.question(FrameKind.allCases[turn % FrameKind.allCases.count], at: now)) { probe.sendErrors += 1 }
+                turn += 1
+            },
+            receive: { timeout in
+                guard socket.isReadable(withinNanoseconds: timeout) else { return }
                 while let frame = socket.receive() { probe.take(frame, at: Clock.monotonic()) }
-            }
-        }
-        let end = Clock.monotonic()
-        while !probe.isComplete, Clock.monotonic() < end + UInt64(lingerMs * 1e6) {
-            guard socket.isReadable(withinNanoseconds: 10_000_000) else { continue }
-            while let frame = socket.receive() { probe.take(frame, at: Clock.monotonic()) }
-        }
+            })
         try printJSON(probe.result(at: end))
     }
 }

@@ -11,25 +11,13 @@ struct UDPCommand: ParsableCommand {
             """)
 
     @Argument(help: "IPv4 or IPv6 address.") var address: String
-    @Option(help: "The duration in seconds. (default: until SIGTERM)") var seconds: Double?
-    @Option(help: "Time from one datagram to the next.") var intervalMs: Double = 2
     @Option(help: "UDP port.") var port: UInt16 = 7
-    // Less than the 10 s after which the lab ends a program that was told to stop.
-    @Option(help: "The maximum time to wait for the last responses.") var lingerMs: Double = 8_000
-    @OptionGroup var limit: RequestLimit
-
-    func validate() throws {
-        if let seconds, !(seconds > 0 && seconds <= 86_400) { throw ValidationError("--seconds must be greater than 0 and at most 86400") }
-        guard intervalMs >= 0.01, intervalMs <= 60_000 else { throw ValidationError("--interval-ms must be 0.01 to 60000") }
-        guard lingerMs >= 0, lingerMs <= 3_600_000 else { throw ValidationError("--linger-ms must be 0 to 3600000") }
-    }
+    @OptionGroup var schedule: RequestSchedule
 
     func run() throws {
         Stop.onSignals()
         let socket = try Socket.connected(SOCK_DGRAM, to: address, port: port, timeoutSeconds: 1)
         socket.setReceiveBuffer(byteCount: 4 << 20)
-        let deadline = Deadline(seconds: seconds)
-        let interval = UInt64(intervalMs * 1e6)
         // Answers to an earlier run from the same port must not count.
         let run = UInt64.random(in: .min ... .max)
         var tally = Tally()
@@ -37,28 +25,15 @@ struct UDPCommand: ParsableCommand {
         var sendErrors = 0
         var datagram = [UInt8](repeating: 0, count: 8 + Probe.byteCount)
 
-        var due = Clock.monotonic()
-        var lastRequest = due
-        gaps.start(at: due)
-        while !deadline.isReached {
-            let now = Clock.monotonic()
-            if now >= due {
-                if limit.allowsRequest(pending: tally.pending, idleNanoseconds: now - lastRequest) {
-                    Probe.write(run, 0, to: &datagram, at: 0)
-                    Probe.write(tally.ask(), now, to: &datagram, at: 8)
-                    // A refused or unreachable peer is reported with the next call; the datagram then counts as lost.
-                    if send(socket.descriptor, datagram, datagram.count, 0) < 0 { sendErrors += 1 }
-                    lastRequest = now
-                }
-                due = max(due + interval, now)
-            }
-            receive(from: socket, withinNanoseconds: deadline.remaining(until: due), run, &tally, &gaps)
-        }
-        let end = Clock.monotonic()
-        let last = end + UInt64(lingerMs * 1e6)
-        while tally.answered < tally.sent, Clock.monotonic() < last {
-            receive(from: socket, withinNanoseconds: 10_000_000, run, &tally, &gaps)
-        }
+        gaps.start(at: Clock.monotonic())
+        let end = schedule.run(
+            pending: { tally.pending }, isComplete: { tally.answered >= tally.sent },
+            send: { now in
+                Probe.write(run, 0, to: &datagram, at: 0)
+                Probe.write(tally.ask(), now, to: &datagram, at: 8)
+                // A refused or unreachable peer is reported with the next call; the datagram then counts as lost.
+                if send(socket.descriptor, datagram, datagram.count, 0) < 0 { sendErrors += 1 }
+            }, receive: { receive(from: socket, withinNanoseconds: $0, run, &tally, &gaps) })
         if tally.answered < tally.sent { gaps.end(at: end) }
         try printJSON(Result(summary: tally.summary(gaps.summary()), sendErrors: sendErrors))
     }
