@@ -19,20 +19,18 @@ extension Lab {
         let nodes = members ?? self.nodes
         let witness: WitnessChoice = witness == .auto && !description.storage.hasSAN ? .none : witness
         guard let first = nodes.first else { return }
-        do {
+        try await attempt(to: "create the cluster") {
             var tokens: [String] = []
             for node in nodes.dropFirst() {
-                tokens.append(try await NodeClient(socketPath: node.apiSocket).call(Endpoints.makeToken, body: TokenRequest()).token)
+                tokens.append(try await node.client.call(Endpoints.makeToken, body: TokenRequest()).token)
             }
-            let client = NodeClient(socketPath: first.apiSocket)
+            let client = first.client
             let request = CreateClusterRequest(
                 name: clusterName, nodes: nodes.map(\.name), tokens: tokens, witness: witness, validation: .skipped)
             let change = try await client.wait(for: client.call(Endpoints.createCluster, body: request)) { progress("cluster: \($0)") }
             guard change.outcome == .done else { throw LabError.refused(change.message ?? "The cluster was not created.") }
             progress(change.message ?? "")
             if LabTimeouts.ofNewClusters == .tolerant { try await LabTimeouts.tolerant.apply(through: first) }
-        } catch let error as LabError { throw error } catch {
-            throw .refused("Cannot create the cluster of lab \(folder.prefix): \(error)")
         }
     }
 
@@ -51,8 +49,8 @@ extension Lab {
     /// Creates a volume on a new Ceph image, which is named after the label.
     public func makeCephVolume(label: String, byteCount: UInt64 = 8 << 30) async throws(LabError) {
         let request = AddCephVolumeRequest(image: try ceph().image(label), label: label, byteCount: byteCount)
-        do { _ = try await withClient { try await $0.call(Endpoints.addCephVolume, body: request) } } catch {
-            throw .refused("Cannot create the Ceph volume \(label) of lab \(folder.prefix): \(error)")
+        _ = try await attempt(to: "create the Ceph volume \(label)") {
+            try await runningNode().client.call(Endpoints.addCephVolume, body: request)
         }
     }
 
@@ -60,53 +58,46 @@ extension Lab {
     public func makeLocalVolume(label: String, byteCount: UInt64 = 1 << 30) async throws(LabError) {
         if LabStorage.createsDirectories { try Files.makeFolder(localVolumePath(label)) }
         let request = AddLocalVolumeRequest(path: localVolumePath(label), label: label, byteCount: byteCount)
-        do { _ = try await withClient { try await $0.call(Endpoints.addLocalVolume, body: request) } } catch {
-            throw .refused("Cannot create the local volume \(label) of lab \(folder.prefix): \(error)")
+        _ = try await attempt(to: "create the local volume \(label)") {
+            try await runningNode().client.call(Endpoints.addLocalVolume, body: request)
         }
     }
 
     /// A path for a local volume. It is on the host's disk, and is the same on the host and on the nodes.
     public func localVolumePath(_ label: String) -> String { "\(folder.backends)/\(label).img" }
 
-    /// Calls the API of the first running node.
-    func withClient<Value>(_ body: (NodeClient) async throws -> Value) async throws -> Value {
-        guard let node = nodes.first(where: \.isRunning) else { throw LabError.refused("All nodes of lab \(folder.prefix) are off.") }
-        let client = NodeClient(socketPath: node.apiSocket)
-        let result: Result<Value, any Error>
-        do { result = .success(try await body(client)) } catch { result = .failure(error) }
-        await client.close()
-        return try result.get()
+    /// The first node that is running.
+    func runningNode() throws(LabError) -> LabNode {
+        guard let node = nodes.first(where: \.isRunning) else { throw .refused("All nodes of lab \(folder.prefix) are off.") }
+        return node
+    }
+
+    /// Runs API requests, and names the action in their error.
+    func attempt<Value>(to action: String, _ body: () async throws -> Value) async throws(LabError) -> Value {
+        do { return try await body() } catch { throw error as? LabError ?? .refused("Cannot \(action) of lab \(folder.prefix): \(error)") }
     }
 
     private func makeSANVolume(lun: Int, label: String) async throws(LabError) {
-        guard let first = nodes.first else { return }
-        do {
-            let request = InitializeDiskRequest(disk: try await diskID(lun: lun), label: label)
-            try await NodeClient(socketPath: first.apiSocket).call(Endpoints.initializeDisk, body: request)
-        } catch let error as LabError { throw error } catch {
-            throw .refused("Cannot create a volume on LUN \(lun) of lab \(folder.prefix): \(error)")
+        let request = InitializeDiskRequest(disk: try await diskID(lun: lun), label: label)
+        _ = try await attempt(to: "create a volume on LUN \(lun)") {
+            try await nodes[0].client.call(Endpoints.initializeDisk, body: request)
         }
     }
 
     /// Runs `apus` on the first running node and returns its standard output. Throws if the command fails.
     @discardableResult
     public func apus(_ arguments: [String], seconds: Int = 180) async throws(LabError) -> String {
-        guard let node = nodes.first(where: \.isRunning) else { throw .refused("All nodes of lab \(folder.prefix) are off.") }
-        return try await node.keeper.check([tools.command] + arguments, seconds: seconds)
+        try await runningNode().keeper.check([tools.command] + arguments, seconds: seconds)
     }
 
     /// The identity of a disk of the SAN, as its nodes name it.
     public func diskID(lun: Int) async throws(LabError) -> DiskID {
         try requireSAN()
         guard let first = nodes.first else { throw .refused("Lab \(folder.prefix) has no nodes.") }
-        do {
-            let disks = try await NodeClient(socketPath: first.apiSocket).disks()
-            guard let disk = disks.first(where: { $0.serial == description.serial(lun: lun) }) else {
-                throw LabError.refused("\(first.name) does not see LUN \(lun) of the SAN. Its log is \(first.serviceLog).")
-            }
-            return disk.id
-        } catch let error as LabError { throw error } catch {
-            throw .refused("The disks of lab \(folder.prefix) cannot be listed: \(error)")
+        let disks = try await attempt(to: "list the disks") { try await first.client.disks() }
+        guard let disk = disks.first(where: { $0.serial == description.serial(lun: lun) }) else {
+            throw .refused("\(first.name) does not see LUN \(lun) of the SAN. Its log is \(first.serviceLog).")
         }
+        return disk.id
     }
 }

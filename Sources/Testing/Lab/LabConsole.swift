@@ -45,7 +45,7 @@ extension Lab {
     public func makeConsoleUser() async throws(LabError) {
         guard let first = nodes.first else { return }
         do throws(APIError) {
-            try await NodeClient(socketPath: first.apiSocket).call(
+            try await first.client.call(
                 Endpoints.setUser, Self.consoleUser, body: UserRequest(role: .administrator, password: consolePassword))
         } catch { throw .refused("Cannot create the web console user on \(first.name): \(error.message)") }
     }

@@ -1,3 +1,4 @@
+import ClusterAPI
 import ClusterModel
 import Foundation
 
@@ -78,11 +79,9 @@ enum Files {
     }
 
     static func writeJSON(_ value: some Encodable, to path: String, mode: Int = 0o644) throws(LabError) {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-        do { try write(try encoder.encode(value), to: path, mode: mode) } catch let error as LabError { throw error } catch {
-            throw .file(path: path, reason: "cannot encode: \(error)")
-        }
+        let data: Data
+        do { data = try APICoding.readableEncoder.encode(value) } catch { throw .file(path: path, reason: "cannot encode: \(error)") }
+        try write(data, to: path, mode: mode)
     }
 
     static func makeSparse(_ path: String, byteCount: UInt64) throws(LabError) {

@@ -28,7 +28,7 @@ public struct LabImage: Sendable {
 
     /// Opens a disk of a VM directly on its volumes. Nothing may write to the disk while you use the result.
     public static func disk(_ disk: String, of vm: VMName, in lab: Lab) async throws -> LabImage {
-        let machine = try await lab.withClient { try await $0.machine(vm).machine }
+        let machine = try await lab.runningNode().client.machine(vm).machine
         guard let definition = machine.definition.disks.first(where: { $0.name == disk }) else {
             throw LabError.invalid("\(vm) has no disk \(disk).")
         }

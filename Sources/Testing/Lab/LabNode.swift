@@ -1,6 +1,7 @@
 import ClusterModel
 import Executors
 import Foundation
+import NodeClient
 
 /// A node of the lab.
 public struct LabNode: Sendable {
@@ -13,6 +14,8 @@ public struct LabNode: Sendable {
 
     /// The API's Unix socket, as seen from outside.
     public var apiSocket: String { lab.folder.run(name) + "/apusd.sock" }
+    /// A new client of the node's API. It closes its connections when you release it.
+    public var client: NodeClient { NodeClient(socketPath: apiSocket) }
     /// What `apusd` says, over all its starts.
     public var serviceLog: String { lab.folder.run(name) + "/apusd.log" }
     /// The node's `/etc/apus`, `/var/lib/apus` and `/run/apus`, as seen from outside.

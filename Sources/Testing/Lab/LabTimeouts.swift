@@ -17,17 +17,13 @@ public enum LabTimeouts: Sendable {
     func apply(through node: LabNode) async throws(LabError) {
         var request = SetQuorumRequest()
         (request.tokenMilliseconds, request.heartbeatTimeoutMilliseconds) = self == .tolerant ? (5_000, 10_000) : (1_000, 2_200)
-        let client = NodeClient(socketPath: node.apiSocket).waiting(.seconds(60))
-        do {
+        let client = node.client.waiting(.seconds(60))
+        try await node.lab.attempt(to: "set the timeouts") {
             // A new cluster accepts the settings once all nodes have reported their configuration level.
             try await poll(within: .seconds(60), every: .milliseconds(100)) {
                 try await client.clusterStatus().heartbeatTimeoutMilliseconds != nil
             }
             _ = try await client.call(Endpoints.setQuorum, body: request)
-            await client.close()
-        } catch {
-            await client.close()
-            throw .refused("Cannot set the cluster's timeouts through \(node.name): \(error)")
         }
     }
 }

@@ -14,7 +14,7 @@ public struct LabVolumes: Sendable {
     public init(_ lab: Lab, volumes: [SharedDiskStatus]) { (self.lab, self.volumes) = (lab, volumes) }
 
     /// Gets the list of volumes from the first running node.
-    public init(_ lab: Lab) async throws { self.init(lab, volumes: try await lab.withClient { try await $0.disks() }) }
+    public init(_ lab: Lab) async throws { self.init(lab, volumes: try await lab.runningNode().client.disks()) }
 
     /// Returns the content of the extents, up to a total of `limit` bytes.
     public func read(_ extents: [Extent], limit: UInt64 = .max) async throws -> Data {

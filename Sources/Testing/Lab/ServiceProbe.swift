@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import UnixSockets
 
@@ -5,10 +6,7 @@ import UnixSockets
 enum ServiceProbe {
     /// Whether an HTTP server answers on a Unix socket. Takes at most a second or two.
     static func answers(socket path: String) async -> Bool {
-        await withCheckedContinuation { continuation in
-            // connect(2) and recv(2) block, so not on a thread that others wait for.
-            Thread.detachNewThread { continuation.resume(returning: ask(path)) }
-        }
+        await runBlocking(within: nil) { ask(path) } ?? false
     }
 
     private static func ask(_ path: String) -> Bool {

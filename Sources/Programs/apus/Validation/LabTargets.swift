@@ -15,7 +15,7 @@ struct LabTargets {
             throw CommandFailure(message: "No node of lab \(lab.description.prefix) is running.", exitCode: 2)
         }
         self.first = first
-        client = NodeClient(socketPath: first.apiSocket)
+        client = first.client
         client.reconnectTimeout = ConnectionOptions.reconnectTimeout
     }
 
@@ -24,7 +24,7 @@ struct LabTargets {
         guard try await client.membership().state == .free else { return [] }
         var tokens: [String] = []
         for node in lab.nodes where node.name != first.name && node.isRunning {
-            tokens.append(try await NodeClient(socketPath: node.apiSocket).call(Endpoints.makeToken, body: TokenRequest()).token)
+            tokens.append(try await node.client.call(Endpoints.makeToken, body: TokenRequest()).token)
         }
         return tokens
     }
