@@ -59,7 +59,7 @@ struct VerifyBackup: RemoteCommand {
             try await last ? client.call(Endpoints.lastVerification, backup.machine) : client.call(Endpoints.verifyBackup, body: request)
         if let screen {
             do { try report.screen?.write(to: URL(filePath: screen)) } catch {
-                throw CommandFailure(message: "\(screen) cannot be written: \(CreateMachine.reason(error))")
+                throw CommandFailure(message: "\(screen) cannot be written: \(InputFile.reason(error))")
             }
         }
         try show(report) {

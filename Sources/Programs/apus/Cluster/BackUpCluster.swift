@@ -82,9 +82,8 @@ struct FormerClusterOptions: ParsableArguments {
     func request(_ file: String, start: Bool = false) throws -> RestoreClusterRequest {
         let text: String
         do {
-            let handle = file == "-" ? FileHandle.standardInput : try FileHandle(forReadingFrom: URL(fileURLWithPath: file))
-            text = String(decoding: try handle.readToEnd() ?? Data(), as: UTF8.self)
-        } catch { throw CommandFailure(message: "Cannot read \(file): \(CreateMachine.reason(error))") }
+            text = String(decoding: try InputFile.read(file, limit: .max), as: UTF8.self)
+        } catch { throw CommandFailure(message: "Cannot read \(file): \(InputFile.reason(error))") }
         let backup: ClusterBackupFile
         do { backup = try ClusterBackupFile(text) } catch { throw CommandFailure(message: "\(file): \(error)") }
         if !formerNodesAreOff {

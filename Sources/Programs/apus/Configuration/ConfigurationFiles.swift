@@ -10,7 +10,7 @@ enum ConfigurationFiles {
     static func read(_ arguments: [String]) throws -> [ConfigurationFile] {
         var visited: Set<String> = []
         let paths = try arguments.flatMap { argument -> [String] in
-            guard argument != "-", isDirectory(argument) else { return [argument] }
+            guard InputFile.isDirectory(argument) else { return [argument] }
             var directories: Set<String> = []
             let found = try files(in: argument, visited: &directories)
             guard !found.isEmpty else { throw CommandFailure(message: "\(argument) contains no .yaml, .yml or .json files.") }
@@ -19,7 +19,7 @@ enum ConfigurationFiles {
         var remaining = maximumByteCount
         return try paths.filter { visited.insert(resolved($0)).inserted }.map { path in
             let name = path == "-" ? "standard input" : path
-            let data = try contents(of: path, upTo: remaining + 1)
+            let data = try InputFile.contents(of: path, upTo: remaining + 1)
             remaining -= data.count
             guard remaining >= 0 else {
                 throw CommandFailure(
@@ -35,32 +35,13 @@ enum ConfigurationFiles {
     private static func files(in directory: String, visited: inout Set<String>) throws -> [String] {
         guard visited.insert(resolved(directory)).inserted else { return [] }
         let names: [String]
-        do { names = try FileManager.default.contentsOfDirectory(atPath: directory) } catch { throw unreadable(directory, error) }
+        do { names = try FileManager.default.contentsOfDirectory(atPath: directory) } catch { throw InputFile.unreadable(directory, error) }
         return try names.filter { !$0.hasPrefix(".") }.sorted().flatMap { name -> [String] in
             let path = directory + (directory.hasSuffix("/") ? "" : "/") + name
-            if isDirectory(path) { return try files(in: path, visited: &visited) }
+            if InputFile.isDirectory(path) { return try files(in: path, visited: &visited) }
             return [".yaml", ".yml", ".json"].contains { name.lowercased().hasSuffix($0) } ? [path] : []
         }
     }
 
-    /// Reads the start of a file, or of standard input for `-`.
-    static func contents(of path: String, upTo limit: Int) throws -> Data {
-        do {
-            let handle = path == "-" ? FileHandle.standardInput : try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
-            var data = Data()
-            while data.count < limit, let more = try handle.read(upToCount: limit - data.count), !more.isEmpty { data += more }
-            return data
-        } catch { throw unreadable(path, error) }
-    }
-
-    private static func unreadable(_ path: String, _ error: any Error) -> CommandFailure {
-        CommandFailure(message: "\(path) cannot be read: \(CreateMachine.reason(error))")
-    }
-
     private static func resolved(_ path: String) -> String { URL(fileURLWithPath: path).resolvingSymlinksInPath().path }
-
-    private static func isDirectory(_ path: String) -> Bool {
-        var isDirectory: ObjCBool = false
-        return FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) && isDirectory.boolValue
-    }
 }

@@ -33,7 +33,7 @@ struct ExportCommand: RemoteCommand {
             do {
                 try FileManager.default.createDirectory(at: url.deletingLastPathComponent(), withIntermediateDirectories: true)
                 try Data(file.text.utf8).write(to: url, options: .atomic)
-            } catch { throw CommandFailure(message: "Cannot write \(url.path): \(CreateMachine.reason(error))") }
+            } catch { throw CommandFailure(message: "Cannot write \(url.path): \(InputFile.reason(error))") }
         }
         try show(files) { "Exported \(counted(files.count, "file")) to \(directory)" }
     }

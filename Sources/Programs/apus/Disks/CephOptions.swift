@@ -48,7 +48,7 @@ struct CephOptions: ParsableArguments {
             throw CommandFailure(
                 message: "\(path) does not exist. Copy it from a Ceph host, or specify --keyring and --config or --monitors.")
         }
-        let data = try ConfigurationFiles.contents(of: path, upTo: 1 << 20)
+        let data = try InputFile.contents(of: path, upTo: 1 << 20)
         // The options are ASCII, so a comment in a legacy encoding does no harm.
         return CephFile((try? TextFile.text(of: data)) ?? String(decoding: data, as: UTF8.self))
     }

@@ -89,7 +89,7 @@ struct ImageCommand: AsyncParsableCommand {
             do {
                 handle = try FileHandle(forReadingFrom: URL(fileURLWithPath: file))
                 facts = try FileManager.default.attributesOfItem(atPath: file)
-            } catch { throw CommandFailure(message: "\(file) cannot be read: \(CreateMachine.reason(error))") }
+            } catch { throw InputFile.unreadable(file, error) }
             defer { try? handle.close() }
             let request = UploadRequest(
                 fileName: URL(fileURLWithPath: file).lastPathComponent, byteCount: facts[.size] as? UInt64 ?? 0,
@@ -99,9 +99,9 @@ struct ImageCommand: AsyncParsableCommand {
             while upload.receivedByteCount < upload.byteCount, let piece = try handle.read(upToCount: 4 << 20), !piece.isEmpty {
                 upload = try await client.call(Endpoints.addToUpload, upload.id, upload.receivedByteCount, body: BinaryContent(piece))
                 let percent = upload.receivedByteCount * 100 / upload.byteCount
-                Console.progress(Console.isWatched ? "\r\u{1b}[K\(percent) % of \(file) uploaded." : "")
+                ProgressOutput().setStatus("\(percent) % of \(file) uploaded.")
             }
-            Console.progress(Console.isWatched ? "\r\u{1b}[K" : "")
+            ProgressOutput().setStatus("")
             guard upload.receivedByteCount == upload.byteCount else {
                 throw CommandFailure(message: "\(file) was truncated during the upload.")
             }

@@ -13,7 +13,7 @@ enum StandardInputFile {
         do {
             while let bytes = try FileHandle.standardInput.read(upToCount: 4 << 20), !bytes.isEmpty { try file.write(contentsOf: bytes) }
             try file.close()
-        } catch { throw CommandFailure(message: "Standard input cannot be buffered in /var/tmp: \(CreateMachine.reason(error))") }
+        } catch { throw CommandFailure(message: "Standard input cannot be buffered in /var/tmp: \(InputFile.reason(error))") }
         return try await body(path)
     }
 }

@@ -132,7 +132,7 @@ struct LabUp: AsyncParsableCommand {
             if kind == .cluster { try await form(built) { progress(label + $0) } }
         }
         if json {
-            try printAsJSON(try await labs[0].status())
+            try Console.print(json: try await labs[0].status())
         } else {
             let took = (ContinuousClock.now - start) / Duration.milliseconds(100)
             let which = lab.prefix == LabOptions.usualPrefix ? "" : " --prefix \(lab.prefix)"
@@ -187,7 +187,7 @@ struct LabDown: AsyncParsableCommand {
 
     func run() async throws {
         let wasThere = try await LabBuilder.down(prefix: lab.prefix)
-        if json { return try printAsJSON(["wasThere": wasThere]) }
+        if json { return try Console.print(json: ["wasThere": wasThere]) }
         print(wasThere ? "Lab \(lab.prefix) was removed." : "There is no lab \(lab.prefix).")
     }
 }
@@ -202,20 +202,17 @@ struct LabStatusCommand: AsyncParsableCommand {
     func run() async throws {
         let lab = try await self.lab.open()
         let status = try await lab.status()
-        if json { return try printAsJSON(status) }
-        var rows = [["NODE", "POWER", "APUSD", "CLUSTER", "MIGRATION", "CUT", "PROCESSES"]]
+        if json { return try Console.print(json: status) }
+        var nodes = Table("NODE", "POWER", "APUSD", "CLUSTER", "MIGRATION", "CUT", "PROCESSES")
         for node in status.nodes {
-            rows.append([
+            nodes.add(
                 node.name.rawValue, node.isRunning ? "on" : "off", node.serviceAnswers ? "responding" : "unresponsive", node.clusterAddress,
-                node.migrationAddress, node.cut.isEmpty ? "-" : node.cut.map(\.rawValue).joined(separator: ","), String(node.processes),
-            ])
+                node.migrationAddress, node.cut.map(\.rawValue).joined(separator: ","), String(node.processes))
         }
-        printColumns(rows)
-        print("")
+        print(nodes.text(none: "") + "\n")
         if lab.description.storage.hasSAN {
-            rows = [["LUN", "PRODUCT", "SERIAL", "MIB", "FILE"]]
-            rows += status.disks.map { [String($0.lun), $0.product, $0.serial, String($0.byteCount >> 20), $0.file] }
-            printColumns(rows)
+            let rows = status.disks.map { [String($0.lun), $0.product, $0.serial, String($0.byteCount >> 20), $0.file] }
+            print(Table.text(["LUN", "PRODUCT", "SERIAL", "MIB", "FILE"], rows))
             let state = (status.sanIsRunning ? "on" : "OFF") + (status.sanIsCut ? ", DISCONNECTED," : "")
             print("\nSAN \(state) at \(status.sanPortal), \(status.sanTarget)")
         }
@@ -228,14 +225,6 @@ struct LabStatusCommand: AsyncParsableCommand {
             print("Site \(site.rawValue). Show the other site with: apus lab status --prefix \(site.peer.prefix(in: status.prefix))")
         }
         if let line = LabConsoleText.line(of: lab) { print(line) }
-    }
-
-    private func printColumns(_ rows: [[String]]) {
-        let widths = (rows.first ?? []).indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
-        for row in rows {
-            let line = zip(row, widths).map { $0.padding(toLength: $1, withPad: " ", startingAt: 0) }.joined(separator: "  ")
-            print(line.replacing(/\ +$/, with: ""))
-        }
     }
 }
 
@@ -329,10 +318,4 @@ func parseRate(_ text: String, option: String) throws -> BitRate {
         throw ValidationError("\(option): invalid rate \"\(text)\". Use a value such as 1Gbit or 500Mbit.")
     }
     return rate
-}
-
-func printAsJSON(_ value: some Encodable) throws {
-    let encoder = JSONEncoder()
-    encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-    print(String(decoding: try encoder.encode(value), as: UTF8.self))
 }

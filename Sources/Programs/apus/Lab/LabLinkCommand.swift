@@ -24,7 +24,7 @@ struct LabLinkCommand: AsyncParsableCommand {
 
         func run() async throws {
             let state = try await TwoSiteLab.open(prefix: lab.prefix).link.state()
-            if json { try printAsJSON(state) } else { print("Site link: \(state)") }
+            if json { try Console.print(json: state) } else { print("Site link: \(state)") }
         }
     }
 

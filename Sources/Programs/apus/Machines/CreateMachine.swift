@@ -92,37 +92,20 @@ struct CreateMachine: RemoteCommand {
     static func definition(from file: String, mayLackSizes: Bool = false) throws -> VMDefinition {
         let name = file == "-" ? "standard input" : file
         let data: Data
-        var isFolder: ObjCBool = false
-        if file != "-", FileManager.default.fileExists(atPath: file, isDirectory: &isFolder), isFolder.boolValue {
+        if InputFile.isDirectory(file) {
             throw CommandFailure(message: "\(name) is a directory. Specify the definition file in it.")
         }
         do {
-            // One byte more than is allowed: a device or a huge file by mistake must not fill the memory.
-            data = try read(file, limit: VMDefinitionFile.maximumByteCount + 1)
+            // The extra byte lets the parser detect a file that is too large.
+            data = try InputFile.read(file, limit: VMDefinitionFile.maximumByteCount + 1)
         } catch {
             throw CommandFailure(
-                message: "\(name) cannot be read: \(Self.reason(error)) `apus vm create --help` shows a minimal definition.")
+                message: "\(name) cannot be read: \(InputFile.reason(error)) `apus vm create --help` shows a minimal definition.")
         }
         do {
             return try VMDefinitionFile.parse(data, fileName: name, mayLackSizes: mayLackSizes)
         } catch {
             throw CommandFailure(message: error.description)
-        }
-    }
-
-    /// Reads at most `limit` bytes of a file, or of standard input for `-`.
-    static func read(_ file: String, limit: Int) throws -> Data {
-        let handle = file == "-" ? FileHandle.standardInput : try FileHandle(forReadingFrom: URL(fileURLWithPath: file))
-        var data = Data()
-        while data.count < limit, let more = try handle.read(upToCount: limit - data.count), !more.isEmpty { data += more }
-        return data
-    }
-
-    static func reason(_ error: any Error) -> String {
-        switch (error as? CocoaError)?.code {
-        case .fileReadNoSuchFile?, .fileNoSuchFile?: "there is no such file."
-        case .fileReadNoPermission?: "permission denied."
-        default: "\(error.localizedDescription)"
         }
     }
 }

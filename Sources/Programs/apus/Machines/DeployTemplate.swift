@@ -144,10 +144,7 @@ struct DeployTemplate: RemoteCommand {
 
     private static func contents(_ file: String) throws -> String {
         let limit = DefinitionRules.maximumCloudInitByteCount
-        let data: Data
-        do { data = try CreateMachine.read(file, limit: limit + 1) } catch {
-            throw CommandFailure(message: "\(file) cannot be read: \(CreateMachine.reason(error))")
-        }
+        let data = try InputFile.contents(of: file, upTo: limit + 1)
         guard data.count <= limit, let text = try? TextFile.text(of: data) else {
             throw CommandFailure(message: "\(file) must be a text file of at most \(limit) bytes.")
         }

@@ -46,16 +46,9 @@ struct ScreenViewer: Sendable {
     }
 
     private func start(at port: UInt16) throws -> Process {
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: path)
-        process.arguments = arguments(port)
-        process.standardInput = FileHandle.nullDevice
-        process.standardOutput = FileHandle.nullDevice
-        process.standardError = FileHandle.nullDevice
-        do { try process.run() } catch {
+        do { return try Desktop.start(path, arguments(port)) } catch {
             throw CommandFailure(message: "\(path) could not be started: \(error.localizedDescription)")
         }
-        return process
     }
 
     /// - Returns: Why the machine ended a connection; nil when the viewer was closed.

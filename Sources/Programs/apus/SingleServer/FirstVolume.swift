@@ -28,9 +28,7 @@ enum FirstVolume {
         }
         var request = AddLocalVolumeRequest(path: path, label: options.label ?? "local", byteCount: nil)
         guard found == nil else { return request }
-        var isDirectory: ObjCBool = false
-        let exists = FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory)
-        let needsSize = (!exists || isDirectory.boolValue) && !path.hasPrefix("/dev/")
+        let needsSize = (!FileManager.default.fileExists(atPath: path) || InputFile.isDirectory(path)) && !path.hasPrefix("/dev/")
         request.byteCount = try options.size ?? (needsSize ? defaultSize(at: path, freeBytes: freeBytes(at: path)) : nil)
         try await LocalDiskStore.check(at: path, byteCount: request.byteCount)
         return request

@@ -17,14 +17,21 @@ enum Desktop {
     /// - Returns: false when there is no desktop, as on most servers.
     static func open(_ address: String, in environment: [String: String]) throws -> Bool {
         guard isThere(in: environment), let opener = program("xdg-open", in: environment) else { return false }
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: opener)
-        process.arguments = [address]
-        process.standardOutput = FileHandle.nullDevice
-        process.standardError = FileHandle.nullDevice
-        do { try process.run() } catch {
+        do { _ = try start(opener, [address]) } catch {
             throw CommandFailure(message: "Cannot start \(opener): \(error.localizedDescription) Open \(address) manually.")
         }
         return true
+    }
+
+    /// Starts a graphical program that is not connected to the terminal.
+    static func start(_ path: String, _ arguments: [String]) throws -> Process {
+        let process = Process()
+        process.executableURL = URL(fileURLWithPath: path)
+        process.arguments = arguments
+        process.standardInput = FileHandle.nullDevice
+        process.standardOutput = FileHandle.nullDevice
+        process.standardError = FileHandle.nullDevice
+        try process.run()
+        return process
     }
 }
