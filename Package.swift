@@ -360,7 +360,7 @@ let package = Package(
             ]),
 
         // Pure, or with parts that need no lab.
-        .target(name: "TestSupport", path: "Tests/TestSupport", swiftSettings: strict),
+        .target(name: "TestSupport", dependencies: ["Executors"], path: "Tests/TestSupport", swiftSettings: strict),
         tests("ClusterModelTests", ["ClusterModel"]),
         tests("ClusterRulesTests", ["ClusterModel", "ClusterRules", "SeededRandom"]),
         tests("SimulationTests", ["TestSupport", "ClusterModel", "ClusterRules", "ReservationRules", "SeededRandom", "Simulation"]),
@@ -376,7 +376,7 @@ let package = Package(
         tests("VMImportTests", ["Checksums", "ClusterModel", "SeededRandom", "VMDefinitions", "VMImport"]),
         tests("BenchTests", ["Bench", "SeededRandom"]),
         tests("DurableFilesTests", ["DurableFiles"]),
-        tests("ExecutorsTests", ["Executors"]),
+        tests("ExecutorsTests", ["Executors", "TestSupport"]),
         tests("ProcessesTests", ["Processes"]),
         tests("SCSITests", ["SCSI", "SeededRandom"]),
         tests("FenceAgentsTests", ["ClusterModel", "FenceAgents", subprocess]),

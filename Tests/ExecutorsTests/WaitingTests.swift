@@ -1,19 +1,10 @@
 import Executors
 import Foundation
 import Synchronization
+import TestSupport
 import Testing
 
 struct WaitingTests {
-    /// A clock on which a sleep takes no real time.
-    private final class InstantClock: WaitClock {
-        private let time = Mutex(Duration.zero)
-        var now: Duration { time.withLock { $0 } }
-        func sleep(about duration: Duration) async -> Bool { await sleep(for: duration) }
-        func sleep(for duration: Duration) async -> Bool {
-            time.withLock { $0 += duration }
-            return !Task.isCancelled
-        }
-    }
     private enum Failure: Error { case late, busy, broken }
     private let clock = InstantClock()
     private let hour = Duration.seconds(3_600)
