@@ -52,10 +52,6 @@ extension NodeClient {
     public func clusterStatus() async throws(APIError) -> ClusterStatusReport { try await call(Endpoints.clusterStatus) }
     /// Calls ``Endpoints/events``.
     public func events(after: UInt64) async throws(APIError) -> [ClusterEvent] { try await call(Endpoints.events, after) }
-    /// Calls ``Endpoints/earlierEvents``.
-    public func events(before: UInt64) async throws(APIError) -> [ClusterEvent] {
-        try await call(Endpoints.earlierEvents, before)
-    }
     /// Calls ``Endpoints/tasks``.
     public func tasks() async throws(APIError) -> [ClusterTask] { try await call(Endpoints.tasks) }
 }

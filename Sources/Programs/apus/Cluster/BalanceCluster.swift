@@ -29,9 +29,13 @@ struct BalanceCluster: RemoteCommand {
         var hasFailed = false
         for move in moves {
             let order = MigrationOrder(vm: move.machine, from: move.from, destination: move.to, kind: .live)
-            var last = try await client.startMigration(order)
-            for try await now in try await client.followMigration(last.id) { last = now }
-            Console.progress((last.record?.message ?? "\(move.machine): the result of the migration is unknown.") + "\n")
+            let id = try await client.startMigration(order).id
+            let last = try await client.follower.stream(else: "\(move.machine): the result of the migration is unknown.") {
+                try await client.followMigration(id)
+            } until: {
+                $0.record != nil
+            }
+            if let record = last.record { Console.progress(record.message + "\n") }
             hasFailed = hasFailed || last.record?.outcome != .completed
         }
         if hasFailed { throw ExitCode(1) }

@@ -64,7 +64,7 @@ struct WaitForImport: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let status = try await ImportFollower(name: name, client: client).waitForSuccess()
+        let status = try await ImportDisplay(name: name, client: client).waitForSuccess()
         try show(status) { ImportText.summary(status) }
     }
 }
@@ -98,7 +98,7 @@ struct CutOverImport: RemoteCommand {
         let request = CutoverRequest(start: !noStart, force: force, timeoutSeconds: timeout)
         let accepted = try await client.call(Endpoints.cutOverImport, name, body: request)
         if detach { return try show(accepted) { ImportText.summary(accepted) } }
-        let status = try await ImportFollower(name: name, client: client).waitForSuccess()
+        let status = try await ImportDisplay(name: name, client: client).waitForSuccess()
         guard status.phase == .completed else {
             throw CommandFailure(message: ImportPlan.visible(status.problem ?? "The cutover failed.") + " " + ImportText.background(name))
         }
@@ -126,7 +126,7 @@ struct CancelImport: RemoteCommand {
         try await client.call(Endpoints.cancelImport, name, body: CancelImportRequest(force: force))
         let status: ImportStatus
         do {
-            status = try await ImportFollower(name: name, client: client, errorTimeout: .seconds(force ? 120 : 20)).wait()
+            status = try await ImportDisplay(name: name, client: client, errorTimeout: .seconds(force ? 120 : 20)).wait()
         } catch let failure as CommandFailure where !force {
             throw CommandFailure(message: "\(failure.message ?? "")\nIf the source host is gone, run: apus import cancel \(name) --force")
         }

@@ -3,7 +3,7 @@ import ClusterModel
 import NodeClient
 
 /// Waits for an import and shows its progress, also across a restart of the node service.
-struct ImportFollower {
+struct ImportDisplay {
     let name: VMName
     let client: NodeClient
     /// How long the import may report an error without progress.

@@ -76,7 +76,7 @@ extension ImportMachine {
     }
 
     private func follow(_ started: ImportStatus, asking client: NodeClient) async throws {
-        let status = detach ? started : try await ImportFollower(name: started.name, client: client).waitForSuccess()
+        let status = detach ? started : try await ImportDisplay(name: started.name, client: client).waitForSuccess()
         if detach || warm { return try show(status) { ImportText.summary(status) } }
         if let problem = status.problem { Console.progress(ImportPlan.visible(problem) + "\n") }
         try show(await client.machine(status.name)) { "\(status.name) was created. Start it with: apus vm start \(status.name)" }
