@@ -55,6 +55,7 @@ check_shell() {
 
 check_docs() {
   Lab/api-descriptions.py --check || status=1
+  Lab/check_links.py || status=1
   Bench/publish.py --check || status=1
   Lab/test.sh --check-manual || status=1
 }
