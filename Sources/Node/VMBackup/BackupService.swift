@@ -28,7 +28,7 @@ package struct BackupService: ClusterComponent {
         self.storage = storage
         self.volumes = volumes
         catalog = BackupCatalog(environment: environment)
-        verifier = BackupVerifier(environment: environment, host: host, storage: storage) { try await machines.availableMemoryMiB() }
+        verifier = BackupVerifier(environment: environment, host: host, storage: storage) { try await machines.memory().available }
         fileRestorer = FileRestorer(environment: environment, host: host)
         downloads = DownloadStore(directory: environment.configuration.directories.state + "/downloads", logger: environment.logger)
         checker = RepositoryChecker(environment: environment)

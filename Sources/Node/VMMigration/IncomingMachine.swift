@@ -131,10 +131,7 @@ package actor IncomingMachine {
     package func endLoan() async throws {
         await MemoryStreams.end(.disks, in: folder)
         if local.process.hasEnded { return }
-        do throws(QMPError) { try await local.monitor.execute(.nbdServerStop, within: .seconds(15)) } catch {
-            // There is none.
-            guard error.isRefusal else { throw error }
-        }
+        try await local.monitor.attempt(.nbdServerStop, within: .seconds(15))
     }
 
     /// Post-copy: the link broke; QEMU waits for a new one.

@@ -221,9 +221,7 @@ package struct QEMUTransfer: Sendable {
     /// (migration.c, `migration_maybe_pause`). `migrate-continue` wakes the thread, which then completes the cancellation.
     private func wakeCancelledTransfer() async throws(QMPError) {
         // QEMU rejects the command if the cancellation has completed in the meantime.
-        do throws(QMPError) { try await monitor.execute(.migrateContinue(from: .cancelling)) } catch {
-            guard error.isRefusal else { throw error }
-        }
+        try await monitor.attempt(.migrateContinue(from: .cancelling))
     }
 
     struct GoesOn: Error, CustomStringConvertible {
@@ -268,9 +266,7 @@ package enum MigrationSetup {
 
     /// For a node that has no relay yet. Certificates may have been renewed since the last migration of this QEMU, so an old object is replaced.
     static func addCredentials(endpoint: QMPTLSEndpoint, of streams: MemoryStreams, to local: LocalMachine) async throws {
-        do { try await local.monitor.execute(.objectDel(id: credentials)) } catch .refused {
-            // There was none: the first migration of this QEMU.
-        }
+        try await local.monitor.attempt(.objectDel(id: credentials))
         try await streams.lendIdentity(in: local.process.folder) { folder in
             try await local.monitor.execute(
                 .tlsCredentialsX509(id: credentials, directory: folder, endpoint: endpoint, priority: NodeIdentity.streamPriority))

@@ -318,7 +318,7 @@ extension LocalMachine {
         let views = copies.flatMap { [$0.reader, $0.view] }.filter(nodes.contains)
         if exportID == nil, !views.isEmpty || access(exportSocket, F_OK) == 0 {
             // Whoever reads them there has them open. Where nobody does there is no server, and QEMU refuses.
-            do throws(QMPError) { try await monitor.execute(.nbdServerStop) } catch { guard error.isRefusal else { throw error } }
+            try await monitor.attempt(.nbdServerStop)
             unlink(exportSocket)
         }
         for view in views { try await monitor.execute(.blockdevDel(nodeName: view)) }

@@ -159,11 +159,7 @@ extension LocalMachine {
                 try await monitor.execute(.blockdevDel(nodeName: node))
             }
         }
-        guard let tap = MachineDevice.networkID(of: id) else { return }
-        do throws(QMPError) { try await monitor.execute(.netdevDel(id: tap)) } catch {
-            // There is none.
-            guard error.isRefusal else { throw error }
-        }
+        if let tap = MachineDevice.networkID(of: id) { try await monitor.attempt(.netdevDel(id: tap)) }
     }
 
     /// Changes what is in a drive, if it is something else.

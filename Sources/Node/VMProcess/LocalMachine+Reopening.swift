@@ -82,12 +82,7 @@ extension QMPClient {
     /// - Returns: The block nodes that are in use.
     package func removeUnused(of names: [String]) async throws -> [String] {
         var used: [String] = []
-        for name in names {
-            do { try await execute(.blockdevDel(nodeName: name)) } catch {
-                guard error.isRefusal else { throw error }
-                used.append(name)
-            }
-        }
+        for name in names where try await !attempt(.blockdevDel(nodeName: name)) { used.append(name) }
         return used
     }
 }

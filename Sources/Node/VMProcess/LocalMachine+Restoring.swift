@@ -32,11 +32,8 @@ extension LocalMachine {
                 // Refused as long as the disk reads there.
                 if try await monitor.removeUnused(of: [origin]).isEmpty { continue }
                 if startsJobs { try await monitor.execute(.blockStream(id: origin, into: thin.node)) }
-            } else if job?.status == .paused {
-                do throws(QMPError) {
-                    try await monitor.execute(.jobResume(id: origin))
-                    hasFailed = true
-                } catch { guard error.isRefusal else { throw error } }
+            } else if job?.status == .paused, try await monitor.attempt(.jobResume(id: origin)) {
+                hasFailed = true
             }
             left = (left ?? 0) + thin.disk.byteCount - min(job?.current ?? 0, thin.disk.byteCount)
         }

@@ -252,13 +252,7 @@ package actor LocalMachine {
     /// post-copy is paused, and refused at any other time (migration.c, `qmp_migrate_recover`). The socket that it opens is in the
     /// machine's folder, and is closed by the next `migrate-recover`.
     private func waitsForMemoryAndHangs() async throws -> Bool {
-        do throws(QMPError) {
-            try await monitor.execute(.migrateRecover(at: "unix:" + process.folder.file("asked.sock")), within: .seconds(2))
-            return true
-        } catch {
-            guard case .refused = error else { throw error }
-            return false
-        }
+        try await monitor.attempt(.migrateRecover(at: "unix:" + process.folder.file("asked.sock")), within: .seconds(2))
     }
 
     /// Of its memory. What the guest never touched is not there, and is not sent.
@@ -338,6 +332,18 @@ package actor LocalMachine {
 }
 
 extension QMPClient {
+    /// Executes a command that QEMU rejects if there is nothing to do.
+    ///
+    /// - Returns: Whether QEMU has accepted the command.
+    @discardableResult
+    package nonisolated func attempt(_ command: some QMPCommand, within timeout: Duration = .seconds(5)) async throws(QMPError) -> Bool {
+        do { _ = try await execute(command, within: timeout) } catch {
+            guard error.isRefusal else { throw error }
+            return false
+        }
+        return true
+    }
+
     /// Whether a program in the guest has opened the agent's channel: else nobody would answer.
     package nonisolated var isAgentThere: Bool {
         get async throws {
@@ -346,10 +352,5 @@ extension QMPClient {
     }
 
     /// Heard by a QEMU whose main loop hangs, too. Without a transfer it does nothing.
-    package func breakMigrationConnections() async throws(QMPError) {
-        do throws(QMPError) { try await execute(.yankMigration) } catch {
-            // Refused: it has ended meanwhile and has no connection any more.
-            guard case .refused = error else { throw error }
-        }
-    }
+    package func breakMigrationConnections() async throws(QMPError) { try await attempt(.yankMigration) }
 }

@@ -40,12 +40,6 @@ extension MachineService {
         return tasks.filter { jobs[$0.id] == nil && migrationHistory.record($0.id) == nil }
     }
 
-    /// The memory that a new VM can have on this node.
-    package func availableMemoryMiB() async throws(APIError) -> Int { try await memory().available }
-
-    /// The facts of the nodes that accept VMs and respond.
-    package func placementFacts(in state: ClusterState) async throws(APIError) -> [NodeID: NodeFacts] { try await factsOfTakers(in: state) }
-
     /// Creates a VM from a backup.
     ///
     /// - Parameters:

@@ -16,13 +16,11 @@ package struct ImportReservation: Codable, Hashable, Sendable {
 
     /// Removes the reservation of a VM. Without a reservation, the controller also removes the VM in the background.
     package static func end(on vm: isolated some VMHandle, destroys: Bool) async throws(APIError) {
-        try await vm.withOperationLock(for: .step) { () async throws(APIError) in
-            do {
-                try vm.update { $0.importing = nil }
-                // Only the log may have the last extents of a thin disk.
-                if destroys { try await vm.refreshStored() }
-                if destroys, vm.stored.machine.isIncomplete == true { try await Deletion.destroy(vm) }
-            } catch { throw vm.translate(error, while: "Removing \(vm.name)") }
+        try await vm.withOperationLock(for: .step, while: "Removing \(vm.name)") {
+            try vm.update { $0.importing = nil }
+            // Only the log may have the last extents of a thin disk.
+            if destroys { try await vm.refreshStored() }
+            if destroys, vm.stored.machine.isIncomplete == true { try await Deletion.destroy(vm) }
         }
     }
 }

@@ -288,12 +288,7 @@ extension MachineService: MachineOperations {
                 }
             }
         } catch { throw translate(error, while: "Restoring \(name)") }
-        if name != definition.name {
-            do { _ = try await allocator.change(.tidy(machine: name)) } catch {
-                // The extents are renamed when the volume's table is next written.
-                logger.info("failed to rename the extents, will retry later", metadata: ["vm": "\(name)", "reason": "\(error)"])
-            }
-        }
+        if name != definition.name { await renameExtents(of: name) }
         await follower.takeUp(name)
         return try await machine(name)
     }

@@ -34,7 +34,7 @@ extension MembershipService {
     /// Refuses a drain that can never complete, before the node is paused.
     private func requireDrainable(_ node: ClusterNode) async throws(APIError) {
         let state = try await openState()
-        let facts = state.nodes.count > 1 ? try await machines.placementFacts(in: state) : [:]
+        let facts = state.nodes.count > 1 ? try await machines.factsOfTakers(in: state) : [:]
         // The nodes are asked for their VMs only if the answer matters.
         let owned = Set(state.machines(ownedBy: node.id).map(\.name))
         guard state.obstacle(toDraining: node.id, running: owned, facts: facts) != nil else { return }

@@ -44,7 +44,7 @@ package actor LoadBalancer {
     }
 
     private func balance(_ state: ClusterState, _ settings: BalancingSettings) async throws {
-        let facts = try await machines.placementFacts(in: state)
+        let facts = try await machines.factsOfTakers(in: state)
         let isMigrating = try await machines.migrations().contains { $0.record == nil }
         // A migration distorts the load and changes it, so the observation starts again afterward.
         let samples = isMigrating ? [:] : try await measure(facts, in: state)

@@ -106,7 +106,7 @@ package struct ClusterRestoration: Sendable {
             try await add(machine, to: own)
             try await order(.shelveMachine(machine: machine.name, epoch: machine.epoch)) { $0.machines[machine.name] == nil }
         }
-        let placement = place(plan.machines, on: try await machines.placementFacts(in: state), beside: state.machines.values)
+        let placement = place(plan.machines, on: try await machines.factsOfTakers(in: state), beside: state.machines.values)
         for machine in plan.machines {
             try await add(machine, to: placement.nodes[machine.name] ?? own)
             if let planned = machine.planned {
@@ -318,10 +318,7 @@ package struct ClusterRestoration: Sendable {
         return sentences
     }
 
-    static func list(_ names: [String]) -> String {
-        let most = 50
-        return names.prefix(most).joined(separator: ", ") + (names.count > most ? " and \(names.count - most) more" : "")
-    }
+    static func list(_ names: [String]) -> String { abbreviatedList(names, showing: 50) }
 
     func note(_ sentences: [String], isComplete: Bool) async throws {
         let note = EventNote(

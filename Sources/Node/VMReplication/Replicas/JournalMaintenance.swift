@@ -58,7 +58,7 @@ struct JournalMaintenance: SitePart {
     func step(_ access: isolated ReplicaAccess) async {
         do {
             let disks = try await access.disks(enforcingQuota: replicas.entry(id).replication?.role == .replica)
-            guard await !disks.vm.isMigrating, Self.isAllowed(disks.verified) else { return }
+            guard await disks.vm.obstacle(to: .moveDisks) == nil, Self.isAllowed(disks.verified) else { return }
             if disks.verified.isStandby {
                 guard await disks.vm.process == nil else { return }
                 try await access.requireNoHold()
@@ -71,11 +71,7 @@ struct JournalMaintenance: SitePart {
     }
 
     private func stepIfFree(_ vm: isolated some SiteHandle, _ access: ReplicaAccess) async throws {
-        var failure: (any Error)?
-        _ = await vm.ifFree(for: .step) {
-            do { try await access.ifIdle { await step($0) } } catch { failure = error }
-        }
-        if let failure { throw failure }
+        try await vm.ifFree(for: .step) { try await access.ifIdle { await step($0) } }
     }
 
     private func postpone(_ access: isolated ReplicaAccess, after error: any Error) {

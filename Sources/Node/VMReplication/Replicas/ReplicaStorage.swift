@@ -3,6 +3,7 @@ import ClusterModel
 import ClusterRules
 import DiskImages
 import Foundation
+import MachineRules
 import NodeContext
 import NodeStorage
 import RecoveryPoints
@@ -92,7 +93,7 @@ struct ReplicaStorage: SitePart {
         try await withBothLocks(id, "Deleting a recovery point") { access in
             let disks = try await access.disks(enforcingQuota: false)
             let entry = disks.verified
-            guard await !disks.vm.isMigrating, entry.replication?.move == nil else {
+            guard await disks.vm.obstacle(to: .delete) == nil, entry.replication?.move == nil else {
                 throw error(.busy, "\(entry.name) is being migrated. Try again after the migration.")
             }
             guard entry.uncommittedFailover?.point != point else {

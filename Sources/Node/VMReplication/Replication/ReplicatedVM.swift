@@ -36,11 +36,9 @@ struct ReplicatedVM: Sendable {
         _ vm: isolated some SiteHandle, _ body: @Sendable () async throws -> Value
     ) async -> Result<Value, any Error>? {
         guard vm.isOwned, !vm.isMigrating else { return .failure(CycleInterruption.operation) }
-        var result: Result<Value, any Error>?
-        await vm.ifFree(for: .replicate) {
-            result = await vm.yielding { await Result { () async throws in try await body() } } ?? .failure(CycleInterruption.operation)
+        return await vm.ifFree(for: .replicate) {
+            await vm.yielding { await Result { () async throws in try await body() } } ?? .failure(CycleInterruption.operation)
         }
-        return result
     }
 
     /// Reads the ownership record. A node that has lost the VM may have read disks that the new owner was writing.

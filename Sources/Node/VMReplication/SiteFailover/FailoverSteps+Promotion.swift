@@ -22,8 +22,8 @@ extension FailoverSteps {
     /// Makes a replica a stopped primary, or selects another point for an uncommitted failover.
     func promote(_ vm: isolated some SiteHandle, to pointID: UUID?, _ step: SiteFailoverStep) async throws -> Promotion {
         if await vm.logEntry?.canSwitchPoint == true {
-            let point = try await vm.withOperationLock(for: .failover) { () async throws(APIError) -> RecoveryPoint in
-                do { return try await switchPoint(vm, to: pointID) } catch { throw translate(error, while: "Failing over \(vm.name)") }
+            let point = try await vm.withOperationLock(for: .failover, while: "Failing over \(vm.name)") {
+                try await switchPoint(vm, to: pointID)
             }
             if step.commit == true, step.lacksSpace != true { try await commit(vm) }
             return Promotion(point: point)

@@ -83,16 +83,14 @@ struct FailoverSteps: SitePart {
         _ vm: isolated some SiteHandle, role: ReplicationRole, doing: String,
         _ body: nonisolated(nonsending) (ClusterMachine, ReplicationState) async throws -> Value
     ) async throws(APIError) -> Value {
-        try await vm.withOperationLock(for: .failover) { () async throws(APIError) in
+        try await vm.withOperationLock(for: .failover, while: "\(doing) \(vm.name)") {
             guard let entry = await vm.logEntry, let replication = entry.replication, replication.role == role else {
                 throw error(.refused, "\(vm.name) no longer has the role \(role.rawValue). See: apus replica list")
             }
-            do {
-                try vm.update { $0.shouldRun = false }
-                try await vm.endQEMU()
-                try vm.abandonIncomingMove()
-                return try await body(entry, replication)
-            } catch { throw translate(error, while: "\(doing) \(vm.name)") }
+            try vm.update { $0.shouldRun = false }
+            try await vm.endQEMU()
+            try vm.abandonIncomingMove()
+            return try await body(entry, replication)
         }
     }
 

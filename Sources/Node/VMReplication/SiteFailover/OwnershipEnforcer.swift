@@ -82,17 +82,13 @@ struct OwnershipEnforcer: SitePart {
 
     /// Takes a VM that the other site has released, after its move was interrupted and its incoming QEMU is gone.
     private func completeHandover(_ vm: isolated some SiteHandle) async throws {
-        var result = Result<Void, any Error>.success(())
-        await vm.ifFree(for: .step) {
+        try await vm.ifFree(for: .step) {
             guard vm.process == nil, !vm.isMigrating, let entry = await vm.logEntry, let change = step(for: entry), case .acquire = change,
                 let handover = claim(to: entry)?.handover, await handoverObstacle(entry) == nil
             else { return }
-            result = await Result { () async throws in
-                _ = try await replicas.promote(entry.machine.definition.id, to: handover.point)
-                try await commit(change, to: entry)
-            }
+            _ = try await replicas.promote(entry.machine.definition.id, to: handover.point)
+            try await commit(change, to: entry)
         }
-        try result.get()
     }
 
     /// A response counts as contact only when the log has all its failovers, because other nodes copy the clearance but not the claims.

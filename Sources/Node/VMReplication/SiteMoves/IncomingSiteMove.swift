@@ -102,7 +102,7 @@ struct IncomingSiteMove: SitePart {
             nodes.contains { $0.nodeName == thin.file && $0.image.virtualSizeBytes < machine.room(of: thin.disk.name) }
         }
         guard !grown.isEmpty else { return }
-        let attachments = try await vm.storage.attachments(of: machine, for: local.process.user, images: vm.registry.state?.images ?? [:])
+        let attachments = try await vm.attachments(of: machine, for: local.process.user)
         try await local.reopen(Set(grown.map(\.disk.name)), of: machine, attachments.disks)
         local.noteFollowed(machine)
     }

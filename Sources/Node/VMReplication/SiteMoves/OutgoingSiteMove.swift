@@ -31,7 +31,7 @@ struct OutgoingSiteMove: SitePart {
         try Task.checkCancellation()
         let checked = try await SiteMovePreflight.check(vm, request)
         guard checked.refusals.isEmpty else { throw vm.error(.refused, checked.refusals.joined(separator: "\n")) }
-        return try await vm.withOperationLock(for: .moveToSite) { () async throws(APIError) in
+        return try await vm.withOperationLock(for: .moveToSite, while: "Moving \(vm.name)") {
             let entry = try await vm.entryForPowerChange()
             let definition = entry.machine.definition
             guard definition == checked.entry.machine.definition, entry.desired == checked.entry.desired, vm.stored.outgoing == nil,
@@ -44,7 +44,7 @@ struct OutgoingSiteMove: SitePart {
             let offer = SiteMoveOffer(
                 id: control.id, vm: definition.id, generation: move.generation, guest: checked.guest, hardware: definition.hardware,
                 startedAt: await vm.local?.guestInfo.startedAt, generationID: entry.generationID)
-            do { try vm.update { $0.siteMove = move } } catch { throw vm.translate(error, while: "Moving \(vm.name)") }
+            try vm.update { $0.siteMove = move }
             vm.enter(.copyingDisks)
             let outgoing = OutgoingSiteMove(vm: vm, control: control, move: move, offer: offer, local: vm.local, runtime: runtime)
             control.start(in: vm.tools.environment.jobs) { await outgoing.run() }

@@ -44,9 +44,7 @@ struct SiteMoveCompletion: SitePart {
     }
 
     func locked(_ vm: isolated some VMHandle, _ body: nonisolated(nonsending) () async throws -> Void) async throws {
-        try await vm.withOperationLock(for: .step) { () async throws(APIError) in
-            do { try await body() } catch { throw vm.translate(error, while: "Moving \(vm.name)") }
-        }
+        try await vm.withOperationLock(for: .step, while: "Moving \(vm.name)", body)
     }
 
     /// Reads the log. A node without quorum may have an outdated one, and must not decide.

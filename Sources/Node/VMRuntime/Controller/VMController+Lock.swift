@@ -48,17 +48,18 @@ extension VMController {
 
     /// The same as ``withOperationLock(for:within:_:)`` for what can as well be done later.
     ///
-    /// - Returns: Whether it was done; not if the admission rule makes the operation wait.
+    /// - Returns: nil if the admission rule makes the operation wait.
     @discardableResult
-    func ifFree(for operation: VMOperation, _ body: nonisolated(nonsending) () async -> Void) async -> Bool {
+    func ifFree<Result, Failure>(
+        for operation: VMOperation, _ body: nonisolated(nonsending) () async throws(Failure) -> Result
+    ) async throws(Failure) -> Result? {
         guard !isForgotten, !localConditions.contains(where: { operation.admission(during: $0) == .wait }),
             let turn = queue.lock.takeIfFree(for: operation)
-        else { return false }
+        else { return nil }
         roster.activate([name])
         queue.began[turn.id] = clock.now
-        await body()
-        end(turn)
-        return true
+        defer { end(turn) }
+        return try await body()
     }
 
     /// Nobody does anything to it, except that the node looks after it: that takes seconds where its QEMU does not answer.

@@ -14,19 +14,17 @@ extension VMController {
     func reboot(force: Bool) async throws(APIError) {
         let notRunning = error(.refused, "\(name) is not running. Start it with: apus vm start \(name)")
         if isCopiedWhileStopped { throw notRunning }
-        try await withOperationLock(for: force ? .powerOff : .restart) { () async throws(APIError) in
+        try await withOperationLock(for: force ? .powerOff : .restart, while: "Restarting \(name)") {
             let entry = try await entryForPowerChange()
             guard process != nil, entry.savedState == nil else { throw notRunning }
             try await requireSiteOwnership()
             if !force, let local { try await shutDownForRestart(local) }
-            do {
-                // A client that read "stopped" in between would start the VM.
-                rest.state = .starting
-                defer { rest.state = .stopped }
-                try await endQEMU()
-                try await boot()
-                try await commit(.restart, basedOn: entry)
-            } catch { throw translate(error, while: "Restarting \(name)") }
+            // A client that read "stopped" in between would start the VM.
+            rest.state = .starting
+            defer { rest.state = .stopped }
+            try await endQEMU()
+            try await boot()
+            try await commit(.restart, basedOn: entry)
         }
     }
 

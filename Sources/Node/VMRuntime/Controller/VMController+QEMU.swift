@@ -122,7 +122,7 @@ extension VMController {
             // What the service before this one was copying. If that cannot be done now, whoever does something to the machine does it first.
             do { try await found.thawAfterCopy() } catch { log("a guest may still be frozen", error, .error) }
             do { try await found.clearAwayCopies() } catch { log("failed to clean up a disk copy", error) }
-        } catch { logger.warning("cannot connect to a QEMU process", metadata: ["vm": "\(name)", "error": "\(error)"]) }
+        } catch { log("cannot connect to a QEMU process", error) }
     }
 
     /// A QEMU that is there although no monitor leads to it.

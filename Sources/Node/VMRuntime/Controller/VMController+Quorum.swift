@@ -96,10 +96,10 @@ extension VMController {
                 "\(isIsolated ? "storage heartbeat" : "quorum") restored: the virtual machine runs on this node again",
                 metadata: ["vm": "\(name)"])
         case .end(let reason):
-            try await withOperationLock(for: .failover, within: .seconds(2)) { () async throws(APIError) in
+            try await withOperationLock(for: .failover, within: .seconds(2), while: "Stopping \(name)") {
                 guard self.local != nil else { return }
                 logger.warning("virtual machine stopped", metadata: ["vm": "\(name)", "reason": "\(reason)"])
-                do { try await endQEMU() } catch { throw translate(error, while: "Stopping \(name)") }
+                try await endQEMU()
                 rest.note = reason
                 recordEvent(name, "\(name) was stopped on \(node) at \(timeOfDay). \(reason)", .error)
             }

@@ -279,14 +279,14 @@ extension VMController {
         since.waitsForMemory = began
         guard clock.now - began > SourceMigration.Deadline.postCopyStalled * 2 else { return }
         do { try await loseMemory(local, because: "The source node sent no data for two minutes.") } catch {
-            logger.error("failed to save the VM state", metadata: ["vm": "\(name)", "error": "\(error)"])
+            log("failed to save the VM state", error, .error)
         }
     }
 
     /// A guest that writes without end to its console must not fill the node's runtime folder.
     private func shortenConsole(of local: LocalMachine) {
         do { _ = try local.process.folder.shortenSerialLog(beyond: 4 << 20, keeping: 1 << 20) } catch {
-            logger.warning("failed to truncate the serial console log", metadata: ["vm": "\(name)", "error": "\(error)"])
+            log("failed to truncate the serial console log", error)
         }
     }
 

@@ -38,7 +38,7 @@ extension VMController {
             let choice = state.moveDestination(for: vm, named: nil, on: try await destinations(state))
             return if case .found = choice { unmet.message } else { nil }
         } catch {
-            logger.warning("cannot find another node for a VM", metadata: ["vm": "\(name)", "reason": "\(error)"])
+            log("cannot find another node for a VM", error)
             return nil
         }
     }
@@ -56,7 +56,7 @@ extension VMController {
         }
         if isRecentEnough, unmet(on: recent) == nil { return nil }
         do { return unmet(on: try await ownFacts()) } catch {
-            logger.warning("cannot check the start requirements of a VM", metadata: ["vm": "\(name)", "reason": "\(error)"])
+            log("cannot check the start requirements of a VM", error)
             return nil
         }
     }

@@ -41,9 +41,7 @@ extension VMController {
         if rest.awaitsSite { (rest.awaitsSite, rest.note) = (false, nil) }
         guard let process, !process.hasEnded else { return }
         do {
-            try await withOperationLock(for: .failover, within: .seconds(1)) { () async throws(APIError) in
-                do { try await endQEMU() } catch { throw translate(error, while: "Stopping \(name)") }
-            }
+            try await withOperationLock(for: .failover, within: .seconds(1), while: "Stopping \(name)") { try await endQEMU() }
         } catch {
             do { try await process.kill() } catch { return log("failed to power off a superseded VM", error, .error) }
         }

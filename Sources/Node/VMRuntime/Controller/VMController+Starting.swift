@@ -115,7 +115,7 @@ extension VMController {
             if queue.lock.copy != nil, await local.state == .ioError { throw await cannotShutDown(local) }
         }
         let isBeingStarted = queue.lock.current?.operation == .start
-        try await withOperationLock(for: force ? .powerOff : .shutDown) { () async throws(APIError) in
+        try await withOperationLock(for: force ? .powerOff : .shutDown, while: "Stopping \(name)") {
             guard process != nil || rest.state == .crashed || stored.shouldRun || isBeingStarted else {
                 throw error(.refused, "\(name) is already stopped.")
             }
@@ -125,10 +125,8 @@ extension VMController {
             // A new owner that is already starting the VM would overrule this request.
             if process == nil, gate.mayStart { try await revokeHandover() }
             if !force, let local, try await !shutDown(local, for: .stop) { return }
-            do {
-                try update { $0.shouldRun = false }
-                try await endQEMU()
-            } catch { throw translate(error, while: "Stopping \(name)") }
+            try update { $0.shouldRun = false }
+            try await endQEMU()
             rest.state = .stopped
             rest.note = nil
             await recordDesired(.stopped)
@@ -234,7 +232,7 @@ extension VMController {
                 recordEvent(
                     name, "\(name) was powered off on \(node) because the guest did not shut down in time for the cluster shutdown.",
                     .warning)
-            } catch { logger.error("failed to power off a VM", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
+            } catch { log("failed to power off a VM", error, .error) }
         }
     }
 
@@ -261,7 +259,7 @@ extension VMController {
             if stored.shouldRun { try await restart() }
         } catch {
             rest.note = "\(error)"
-            logger.error("failed to start a VM after its node was resumed", metadata: ["vm": "\(name)", "error": "\(error)"])
+            log("failed to start a VM after its node was resumed", error, .error)
         }
     }
 

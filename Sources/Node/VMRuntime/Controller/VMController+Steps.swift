@@ -192,7 +192,7 @@ extension VMController {
             else { return }
             guard case .applied = try await give(machine, to: successor) else { return }
             recordEvent(name, "\(name) was reassigned to \(state.name(of: successor)). \(rest.note ?? "")", .warning)
-        } catch { logger.warning("failed to reassign a VM to another node", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
+        } catch { log("failed to reassign a VM to another node", error) }
     }
 
     private func give(_ machine: ClusterMachine, to successor: NodeID) async throws -> OrderOutcome {

@@ -48,7 +48,7 @@ extension VMController {
             since.nextRoom = clock.now + Self.pauseWhenFull
             guard since.full == nil else { return false }
             since.full = clock.now
-            logger.error("failed to grow a thin disk", metadata: ["vm": "\(name)", "reason": "\(error)"])
+            log("failed to grow a thin disk", error, .error)
             recordEvent(
                 name,
                 "A thin disk of \(name) cannot grow: \(error) When the disk is full, \(name) pauses, and resumes automatically "

@@ -41,14 +41,11 @@ extension MigrationHandle {
         // Not a refusal: it stays this node's, and the source asks again.
         guard gate.mayStart else { throw error(.unreachable, "\(node) has no quorum and cannot resume \(name) yet.") }
         if let loan = request.loan {
+            do {
+                if let reply = try await ifFree(for: .step, { try await lend(request, loan, to: source) }) { return reply }
+            } catch { throw translate(error, while: "Exporting the disks of \(name) to the source node") }
             // Not a refusal: the source asks again.
-            var answer = Result<ResumeReply, APIError>.failure(error(.unreachable, "\(node) is busy with \(name)."))
-            await ifFree(for: .step) {
-                do { answer = .success(try await lend(request, loan, to: source)) } catch {
-                    answer = .failure(translate(error, while: "Exporting the disks of \(name) to the source node"))
-                }
-            }
-            return try answer.get()
+            throw error(.unreachable, "\(node) is busy with \(name).")
         }
         do { return try await takeOver(request, from: source) } catch { throw translate(error, while: "Resuming \(name)") }
     }
@@ -208,21 +205,18 @@ extension MigrationHandle {
     func discard(_ migration: UUID, because reason: String) async throws(APIError) {
         // It has run here since.
         guard source(of: migration) != nil else { return }
-        try await withOperationLock(for: .step, within: .seconds(30)) { () async throws(APIError) in
+        try await withOperationLock(for: .step, within: .seconds(30), while: "Discarding \(name)") {
             guard source(of: migration) != nil else { return }
-            let read: OwnershipRecord
-            do { read = try await registry.read(stored.machine) } catch { throw translate(error, while: "Discarding \(name)") }
+            let read = try await registry.read(stored.machine)
             guard read.owner == node else {
                 logger.notice("discarded an incoming VM", metadata: ["vm": "\(name)", "reason": "\(reason)"])
                 return await dropArrival()
             }
             // A machine of ours is thrown away only when post-copy left it without part of its memory, so that it cannot go on.
-            do {
-                guard let local, try await local.lacksMemory() else {
-                    throw error(.refused, "Cannot discard \(name) because \(node) owns it.")
-                }
-                try await loseMemory(local, because: reason)
-            } catch { throw translate(error, while: "Discarding \(name)") }
+            guard let local, try await local.lacksMemory() else {
+                throw error(.refused, "Cannot discard \(name) because \(node) owns it.")
+            }
+            try await loseMemory(local, because: reason)
         }
     }
 
@@ -249,7 +243,7 @@ extension MigrationHandle {
         do {
             try await endQEMU()
             try await forget()
-        } catch { logger.error("failed to remove the local state of an incoming VM", metadata: ["vm": "\(name)", "error": "\(error)"]) }
+        } catch { log("failed to remove the local state of an incoming VM", error, .error) }
     }
 
     /// Keeps the frame sockets of a machine that arrived until late frames have stopped coming.

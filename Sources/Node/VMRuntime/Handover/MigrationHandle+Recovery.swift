@@ -134,7 +134,7 @@ extension MigrationHandle {
         do {
             try await transfer.recover(to: peer.recoverIncoming(migration), at: destination, from: folder)
             _ = try await transfer.hasRecovered(within: SourceRunner.recoveryPatience)
-        } catch { logger.info("post-copy has not recovered yet", metadata: ["vm": "\(name)", "reason": "\(error)"]) }
+        } catch { log("post-copy has not recovered yet", error, .info) }
     }
 
     /// Another node owns it. What stands here is the only copy until that node says that it runs.

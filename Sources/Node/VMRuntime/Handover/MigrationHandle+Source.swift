@@ -100,13 +100,11 @@ extension MigrationHandle {
             do {
                 try await endQEMU()
                 try await forget()
-            } catch { logger.error("failed to remove the local state of a migrated VM", metadata: ["vm": "\(name)", "error": "\(error)"]) }
+            } catch { log("failed to remove the local state of a migrated VM", error, .error) }
         case .failedOver:
             await runner.forwardLateFrames()
             // What is here is older than the disk may be by now, and must not be taken for the machine.
-            do { try await endQEMU() } catch {
-                logger.error("failed to stop the source QEMU process of a migrated VM", metadata: ["vm": "\(name)", "error": "\(error)"])
-            }
+            do { try await endQEMU() } catch { log("failed to stop the source QEMU process of a migrated VM", error, .error) }
             setRecord(nil)
         case .destinationRestarts, .lost:
             await runner.forwardLateFrames()
@@ -141,10 +139,7 @@ extension MigrationHandle {
     private func settleLost() async {
         show(.lost, note: nil)
         note { $0.shouldRun = false }
-        do { try await endQEMU() } catch {
-            logger.error(
-                "failed to stop the QEMU process of a VM that lost its memory state", metadata: ["vm": "\(name)", "error": "\(error)"])
-        }
+        do { try await endQEMU() } catch { log("failed to stop the QEMU process of a VM that lost its memory state", error, .error) }
     }
 
     func cancelMigration() async throws(APIError) -> MigrationStatus {

@@ -42,9 +42,9 @@ enum DeviceRemoval {
 
     /// Keeps the devices whose removal is pending. If the guest still releases one, it is attached again.
     static func cancel(_ vm: isolated some VMHandle) async throws(APIError) {
-        try await vm.withOperationLock(for: .change) { () async throws(APIError) in
+        try await vm.withOperationLock(for: .change, while: "Canceling a device removal of \(vm.name)") {
             guard let pending = await vm.logEntry?.machine.pendingRemovals else { return }
-            do { try await setPending(vm, []) } catch { throw vm.translate(error, while: "Canceling a device removal of \(vm.name)") }
+            try await setPending(vm, [])
             for device in pending { vm.recordEvent(vm.name, "The removal of \(device) from \(vm.name) was canceled.") }
         }
     }

@@ -12,13 +12,11 @@ import VMProcess
 /// Deletes a detached disk of a running or stopped VM. If the service stops after the log entry, the owner frees the space later.
 enum DiskDeletion {
     static func delete(_ vm: isolated some VMHandle, disk: String) async throws(APIError) {
-        try await vm.withOperationLock(for: .change) { () async throws(APIError) in
-            do {
-                let machine = try await Snapshots.finishSnapshots(vm)
-                try await check(vm, disk: disk)
-                try await vm.storage.revokeAccess(toDetachedDisk: disk, of: machine.definition.id)
-                try await vm.commit(machine.removingDetachedDisk(disk), completing: Endpoints.deleteDisk.description)
-            } catch { throw vm.translate(error, while: "Deleting a disk of \(vm.name)") }
+        try await vm.withOperationLock(for: .change, while: "Deleting a disk of \(vm.name)") {
+            let machine = try await Snapshots.finishSnapshots(vm)
+            try await check(vm, disk: disk)
+            try await vm.storage.revokeAccess(toDetachedDisk: disk, of: machine.definition.id)
+            try await vm.commit(machine.removingDetachedDisk(disk), completing: Endpoints.deleteDisk.description)
             vm.recordEvent(vm.name, "The detached disk \(disk) of \(vm.name) was deleted.")
             await MemoryImages.freeUnused(vm)
         }

@@ -35,9 +35,9 @@ package struct DiskExchange: Sendable {
 
     /// Both VMs lose their disks, so the admission rule of a deletion applies.
     private func withLock(of vm: isolated some VMHandle, _ body: @Sendable () async throws -> Void) async throws {
-        try await vm.withOperationLock(for: .delete) { () async throws(APIError) in
+        try await vm.withOperationLock(for: .delete, while: "Restoring \(name)") {
             guard vm.local == nil else { throw vm.error(.refused, "\(vm.name) was started during the restore.") }
-            do { try await body() } catch { throw vm.translate(error, while: "Restoring \(name)") }
+            try await body()
         }
     }
 
@@ -70,9 +70,7 @@ package struct DiskExchange: Sendable {
         // The new extents also invalidate the change tracking of backups and replication.
         try await vm.refreshStored()
         vm.copies.revision += 1
-        do { _ = try await vm.allocator.change(.tidy(machine: name)) } catch {
-            vm.log("failed to rename the extents, will retry later", error, .info)
-        }
+        await vm.renameExtents(of: name)
     }
 }
 

@@ -50,14 +50,12 @@ enum DiskMove {
 
     /// Switches the CD-ROM drives to the current location of their images. The guest sees no media change.
     static func reopenImages(_ vm: isolated some VMHandle) async throws(APIError) {
-        try await vm.withOperationLock(for: .moveDisks) { () async throws(APIError) in
+        try await vm.withOperationLock(for: .moveDisks, while: "Reopening the CD-ROM drives of \(vm.name)") {
             guard let local = vm.local else { return }
-            do {
-                let images = await vm.registry.state?.images ?? [:]
-                let attachments = try await vm.storage.attachments(of: vm.stored.machine, for: local.process.user, images: images)
-                try await local.reopenDrives(of: vm.stored.machine.definition, attachments.disks)
-                try await vm.storage.revokeOtherLocations(of: vm.stored.machine, for: local.process.user, images: images)
-            } catch { throw vm.translate(error, while: "Reopening the CD-ROM drives of \(vm.name)") }
+            let images = await vm.registry.state?.images ?? [:]
+            let attachments = try await vm.storage.attachments(of: vm.stored.machine, for: local.process.user, images: images)
+            try await local.reopenDrives(of: vm.stored.machine.definition, attachments.disks)
+            try await vm.storage.revokeOtherLocations(of: vm.stored.machine, for: local.process.user, images: images)
         }
     }
 
@@ -238,7 +236,7 @@ enum DiskMove {
     static func clearAwayMoves(_ vm: isolated some VMHandle) async {
         do { try await endMoves(vm) } catch {
             // ``tidyRoom(_:)`` finds it again.
-            vm.logger.info("failed to clean up a disk move, will retry later", metadata: ["vm": "\(vm.name)", "reason": "\(error)"])
+            vm.log("failed to clean up a disk move, will retry later", error, .info)
         }
     }
 

@@ -15,12 +15,8 @@ package enum GuestControl {
     }
 
     static func run(_ vm: isolated some PowerHandle, _ action: Action) async throws(APIError) {
-        try await vm.withOperationLock(for: .control) { () async throws(APIError) in try await perform(vm, action) }
-    }
-
-    private static func perform(_ vm: isolated some PowerHandle, _ action: Action) async throws(APIError) {
-        let entry = try await vm.entryForPowerChange()
-        do {
+        try await vm.withOperationLock(for: .control, while: "\(action.rawValue) \(vm.name)") {
+            let entry = try await vm.entryForPowerChange()
             let local = try await vm.requireGuest()
             switch action {
             case .pause:
@@ -38,7 +34,7 @@ package enum GuestControl {
                 try await local.monitor.execute(.systemReset)
                 try await vm.commit(.reset, basedOn: entry)
             }
-        } catch { throw vm.translate(error, while: "\(action.rawValue) \(vm.name)") }
+        }
     }
 
     /// Lets a stopped guest run. If a user has paused it, it is paused again at once: only `cont` reactivates the disks after a transfer.

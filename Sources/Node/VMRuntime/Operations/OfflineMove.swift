@@ -13,8 +13,8 @@ enum OfflineMove {
     /// - Parameter destination: nil selects the best other node.
     static func move(_ vm: isolated some VMHandle, to destination: NodeName?, volumes: VolumeAccess?) async throws {
         guard destination != vm.node else { return try vm.update { $0.awaitsPlacement = nil } }
-        try await vm.withOperationLock(for: .migrate) { () async throws(APIError) in
-            do { try await transfer(vm, to: destination, volumes: volumes) } catch { throw vm.translate(error, while: "Moving \(vm.name)") }
+        try await vm.withOperationLock(for: .migrate, while: "Moving \(vm.name)") {
+            try await transfer(vm, to: destination, volumes: volumes)
         }
     }
 

@@ -21,8 +21,8 @@ import VMProcess
 package enum Reconfiguration {
     static func apply(_ vm: isolated some VMHandle, _ request: ChangeMachineRequest) async throws(APIError) {
         let isTemplate = await vm.registry.state?.machines[vm.name]?.machine.definition.isTemplate == true
-        try await vm.withOperationLock(for: isTemplate ? .editTemplate : .change) { () async throws(APIError) in
-            do { try await carryOut(vm, request) } catch { throw vm.translate(error, while: "Changing \(vm.name)") }
+        try await vm.withOperationLock(for: isTemplate ? .editTemplate : .change, while: "Changing \(vm.name)") {
+            try await carryOut(vm, request)
         }
     }
 
@@ -256,10 +256,7 @@ package enum Reconfiguration {
 
     private static func finishRenaming(_ vm: isolated some VMHandle, to new: VMName) async throws {
         try vm.rename(to: new)
-        do { _ = try await vm.allocator.change(.tidy(machine: new)) } catch {
-            // The extents are renamed when the volume's table is next written.
-            vm.logger.info("failed to rename the extents, will retry later", metadata: ["vm": "\(new)", "reason": "\(error)"])
-        }
+        await vm.renameExtents(of: new)
     }
 
     // MARK: Called by the controller
@@ -296,7 +293,7 @@ package enum Reconfiguration {
         let machine = vm.stored.machine
         guard vm.registry.needsQuorum, !local.follows(machine) else { return }
         do { try await vm.followDefinition() } catch {
-            vm.logger.error("failed to apply the definition to a running VM", metadata: ["vm": "\(vm.name)", "reason": "\(error)"])
+            vm.log("failed to apply the definition to a running VM", error, .error)
             vm.recordEvent(
                 vm.name, "The devices of \(vm.name) do not match its definition: \(error) The change takes effect at the next start.",
                 .warning)

@@ -12,25 +12,21 @@ import VMProcess
 enum SavedState {
     /// - Parameter isForDrain: The VM continues automatically when its node is resumed.
     static func save(_ vm: isolated some PowerHandle, isForDrain: Bool = false) async throws(APIError) {
-        try await vm.withOperationLock(for: .save) { () async throws(APIError) in
+        try await vm.withOperationLock(for: .save, while: "Saving \(vm.name)") {
             let entry = try await vm.entryForPowerChange()
             guard entry.savedState == nil else { throw vm.error(.refused, "\(vm.name) is already saved.") }
-            do {
-                let image = try await MemoryImages.capture(vm, vm.requireGuest())
-                // If this fails, the entry may still be committed. The guest stays stopped until reconciliation has ruled that out.
-                try await vm.commit(.save(image: image, staysStopped: !isForDrain), basedOn: entry, isRequested: !isForDrain)
-                await vm.tools.departures.pausePoint.wait(at: "state-saved")
-                if !isForDrain { try vm.update { $0.shouldRun = false } }
-                try await toItsEnd { try await vm.endQEMU() }
-            } catch { throw vm.translate(error, while: "Saving \(vm.name)") }
+            let image = try await MemoryImages.capture(vm, vm.requireGuest())
+            // If this fails, the entry may still be committed. The guest stays stopped until reconciliation has ruled that out.
+            try await vm.commit(.save(image: image, staysStopped: !isForDrain), basedOn: entry, isRequested: !isForDrain)
+            await vm.tools.departures.pausePoint.wait(at: "state-saved")
+            if !isForDrain { try vm.update { $0.shouldRun = false } }
+            try await toItsEnd { try await vm.endQEMU() }
         }
     }
 
     static func discard(_ vm: isolated some VMHandle) async throws(APIError) {
-        try await vm.withOperationLock(for: .save) { () async throws(APIError) in
-            do { try await vm.commit(.discardSavedState, basedOn: vm.entryForPowerChange()) } catch {
-                throw vm.translate(error, while: "Discarding the saved state of \(vm.name)")
-            }
+        try await vm.withOperationLock(for: .save, while: "Discarding the saved state of \(vm.name)") {
+            try await vm.commit(.discardSavedState, basedOn: vm.entryForPowerChange())
             await MemoryImages.freeUnused(vm)
         }
     }

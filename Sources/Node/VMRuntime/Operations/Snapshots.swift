@@ -43,50 +43,44 @@ package enum Snapshots {
     }
 
     static func create(_ vm: isolated some PowerHandle, _ request: SnapshotRequest) async throws(APIError) -> MachineSnapshot {
-        try await vm.withOperationLock(for: .snapshot) { () async throws(APIError) in
+        try await vm.withOperationLock(for: .snapshot, while: "Taking a snapshot of \(vm.name)") {
+            let machine = try await finishSnapshots(vm)
+            try requireThin(vm, machine)
+            guard request.name.rawValue != UncommittedFailover.snapshotName else {
+                throw vm.error(.invalid, "The snapshot name \(request.name) is reserved for site failovers. Choose another name.")
+            }
+            try await checkDetails(vm, of: request)
+            if let known = try await list(vm).first(where: { $0.name == request.name }) {
+                let disks = (known.disks ?? []).joined(separator: ", ")
+                throw vm.error(
+                    .refused,
+                    "\(vm.name) already has a snapshot \(known.name) of \(disks). Choose another name, or delete that snapshot: "
+                        + "apus vm snapshot delete \(vm.name) \(known.name)")
+            }
+            try await makeRoomForSnapshot(vm, machine)
+            try await mark(vm, request.name)
+            var details = SnapshotDetails(description: request.description?.isEmpty == true ? nil : request.description)
             do {
-                let machine = try await finishSnapshots(vm)
-                try requireThin(vm, machine)
-                guard request.name.rawValue != UncommittedFailover.snapshotName else {
-                    throw vm.error(.invalid, "The snapshot name \(request.name) is reserved for site failovers. Choose another name.")
+                if request.includesMemory == true {
+                    details.memory = try await takeWithMemory(vm, request.name)
+                } else {
+                    try await toItsEnd { try await take(vm, request.name) }
                 }
-                try await checkDetails(vm, of: request)
-                if let known = try await list(vm).first(where: { $0.name == request.name }) {
-                    let disks = (known.disks ?? []).joined(separator: ", ")
-                    throw vm.error(
-                        .refused,
-                        "\(vm.name) already has a snapshot \(known.name) of \(disks). Choose another name, or delete that snapshot: "
-                            + "apus vm snapshot delete \(vm.name) \(known.name)")
-                }
-                try await makeRoomForSnapshot(vm, machine)
-                try await mark(vm, request.name)
-                var details = SnapshotDetails(description: request.description?.isEmpty == true ? nil : request.description)
+            } catch {
+                // The lock may be lost to a power-off, or the disks inactive. ``finishInterrupted(_:)`` cleans up.
+                if request.includesMemory == true { throw error }
+                // What fails again here is done by ``finishSnapshots()``.
                 do {
-                    if request.includesMemory == true {
-                        details.memory = try await takeWithMemory(vm, request.name)
-                    } else {
-                        try await toItsEnd { try await take(vm, request.name) }
-                    }
-                } catch {
-                    // The lock may be lost to a power-off, or the disks inactive. ``finishInterrupted(_:)`` cleans up.
-                    if request.includesMemory == true { throw error }
-                    // What fails again here is done by ``finishSnapshots()``.
-                    do {
-                        try await remove(vm, request.name)
-                        try await mark(vm, nil)
-                    } catch {
-                        vm.logger.info(
-                            "failed to remove an incomplete snapshot, will retry later",
-                            metadata: ["vm": "\(vm.name)", "reason": "\(error)"])
-                    }
-                    throw error
-                }
-                if try await !record(vm, .addSnapshot(name: request.name, details: details)) { try await mark(vm, nil) }
-                guard let snapshot = try await toItsEnd({ try await list(vm) }).first(where: { $0.name == request.name }) else {
-                    throw vm.error(.failed, "The snapshot was taken but cannot be found.")
-                }
-                return snapshot
-            } catch { throw vm.translate(error, while: "Taking a snapshot of \(vm.name)") }
+                    try await remove(vm, request.name)
+                    try await mark(vm, nil)
+                } catch { vm.log("failed to remove an incomplete snapshot, will retry later", error, .info) }
+                throw error
+            }
+            if try await !record(vm, .addSnapshot(name: request.name, details: details)) { try await mark(vm, nil) }
+            guard let snapshot = try await toItsEnd({ try await list(vm) }).first(where: { $0.name == request.name }) else {
+                throw vm.error(.failed, "The snapshot was taken but cannot be found.")
+            }
+            return snapshot
         }
     }
 
@@ -126,52 +120,48 @@ package enum Snapshots {
     }
 
     static func delete(_ vm: isolated some VMHandle, _ snapshot: SnapshotName) async throws(APIError) {
-        try await vm.withOperationLock(for: .snapshot) { () async throws(APIError) in
-            do {
-                try await requireNoFailover(vm, using: snapshot)
-                // Of one that was half made nothing is left then, which is what is wanted.
-                let isPartial = vm.stored.machine.partialSnapshot == snapshot
-                _ = try await finishSnapshots(vm)
-                guard try await pieces(vm).contains(where: { $0.snapshot == snapshot }) else {
-                    if isPartial { return }
-                    throw unknown(vm, snapshot)
-                }
-                if try await !record(vm, .removeSnapshot(name: snapshot)) { try await mark(vm, snapshot) }
-                try await remove(vm, snapshot)
-                do { try await mark(vm, nil) } catch { vm.log("failed to record the deletion of a snapshot, will retry later", error) }
-                await MemoryImages.freeUnused(vm)
-            } catch { throw vm.translate(error, while: "Deleting a snapshot of \(vm.name)") }
+        try await vm.withOperationLock(for: .snapshot, while: "Deleting a snapshot of \(vm.name)") {
+            try await requireNoFailover(vm, using: snapshot)
+            // Of one that was half made nothing is left then, which is what is wanted.
+            let isPartial = vm.stored.machine.partialSnapshot == snapshot
+            _ = try await finishSnapshots(vm)
+            guard try await pieces(vm).contains(where: { $0.snapshot == snapshot }) else {
+                if isPartial { return }
+                throw unknown(vm, snapshot)
+            }
+            if try await !record(vm, .removeSnapshot(name: snapshot)) { try await mark(vm, snapshot) }
+            try await remove(vm, snapshot)
+            do { try await mark(vm, nil) } catch { vm.log("failed to record the deletion of a snapshot, will retry later", error) }
+            await MemoryImages.freeUnused(vm)
         }
     }
 
     /// A VM that is running is powered off, reverted and started again.
     static func revert(_ vm: isolated some PowerHandle, to snapshot: SnapshotName) async throws(APIError) {
-        try await vm.withOperationLock(for: .snapshot) { () async throws(APIError) in
-            do {
-                try await requireNoFailover(vm, using: snapshot)
-                var machine = try await finishSnapshots(vm)
-                guard let kept = try await list(vm).first(where: { $0.name == snapshot }) else { throw unknown(vm, snapshot) }
-                guard machine.definition.disks.contains(where: { kept.disks?.contains($0.name) == true }) else {
-                    throw vm.error(
-                        .refused,
-                        "\(vm.name) no longer has any disk of snapshot \(snapshot). First add one of the disks again with its original "
-                            + "size: apus vm set \(vm.name) disk.\(kept.disks?.first ?? "root")=SIZE,thin")
-                }
-                try vm.registry.requireReplication(or: vm.error(.refused, "A VM cannot be reverted with a fixed list of nodes."))
-                let refusal = "The revert has begun, and stopping it would leave the disks at different points in time."
-                if Job.current?.refuseCancellation(because: refusal) == false { throw CancellationError() }
-                let wasRunning = vm.local != nil
-                try await vm.endQEMU()
-                // The configuration has it first: with some disks reverted and some not, no node may start the machine.
-                if try await !record(vm, .revert(snapshot: snapshot)) {
-                    machine.reverting = snapshot
-                    try await vm.commit(machine)
-                    vm.recordEvent(vm.name, "\(vm.name) was reverted to snapshot \(snapshot).")
-                }
-                if let remark = kept.remark(for: machine) { vm.recordEvent(vm.name, remark) }
-                _ = try await finishReverting(vm)
-                if wasRunning { try await vm.boot() }
-            } catch { throw vm.translate(error, while: "Reverting \(vm.name)") }
+        try await vm.withOperationLock(for: .snapshot, while: "Reverting \(vm.name)") {
+            try await requireNoFailover(vm, using: snapshot)
+            var machine = try await finishSnapshots(vm)
+            guard let kept = try await list(vm).first(where: { $0.name == snapshot }) else { throw unknown(vm, snapshot) }
+            guard machine.definition.disks.contains(where: { kept.disks?.contains($0.name) == true }) else {
+                throw vm.error(
+                    .refused,
+                    "\(vm.name) no longer has any disk of snapshot \(snapshot). First add one of the disks again with its original "
+                        + "size: apus vm set \(vm.name) disk.\(kept.disks?.first ?? "root")=SIZE,thin")
+            }
+            try vm.registry.requireReplication(or: vm.error(.refused, "A VM cannot be reverted with a fixed list of nodes."))
+            let refusal = "The revert has begun, and stopping it would leave the disks at different points in time."
+            if Job.current?.refuseCancellation(because: refusal) == false { throw CancellationError() }
+            let wasRunning = vm.local != nil
+            try await vm.endQEMU()
+            // The configuration has it first: with some disks reverted and some not, no node may start the machine.
+            if try await !record(vm, .revert(snapshot: snapshot)) {
+                machine.reverting = snapshot
+                try await vm.commit(machine)
+                vm.recordEvent(vm.name, "\(vm.name) was reverted to snapshot \(snapshot).")
+            }
+            if let remark = kept.remark(for: machine) { vm.recordEvent(vm.name, remark) }
+            _ = try await finishReverting(vm)
+            if wasRunning { try await vm.boot() }
         }
     }
 
@@ -190,10 +180,10 @@ package enum Snapshots {
         guard vm.stored.machine.partialSnapshot != nil, vm.stored.machine.isIncomplete != true, await vm.obstacle(to: .snapshot) == nil
         else { return }
         do throws(APIError) {
-            try await vm.withOperationLock(for: .snapshot) { () async throws(APIError) in
-                do { _ = try await finishSnapshots(vm) } catch { throw vm.translate(error, while: "Removing an incomplete snapshot") }
+            try await vm.withOperationLock(for: .snapshot, while: "Removing an incomplete snapshot") {
+                _ = try await finishSnapshots(vm)
             }
-        } catch { vm.logger.info("cannot remove an incomplete snapshot yet", metadata: ["vm": "\(vm.name)", "reason": "\(error)"]) }
+        } catch { vm.log("cannot remove an incomplete snapshot yet", error, .info) }
     }
 
     /// Removes a snapshot that some disks have and others do not, and ends a revert. Safe to repeat.

@@ -18,8 +18,6 @@ extension VMHandle {
 
     /// Takes the operation lock for a change that replication makes to a replica.
     package func withReplicaLock<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws(APIError) -> Value {
-        try await withOperationLock(for: .step) { () async throws(APIError) in
-            do { return try await body() } catch { throw translate(error, while: "Updating the replica \(name)") }
-        }
+        try await withOperationLock(for: .step, while: "Updating the replica \(name)") { try await body() }
     }
 }

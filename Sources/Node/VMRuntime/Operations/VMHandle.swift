@@ -36,9 +36,11 @@ package protocol VMHandle: Actor, MachinePart {
         for operation: VMOperation, within patience: Duration,
         _ body: nonisolated(nonsending) () async throws(APIError) -> Result
     ) async throws(APIError) -> Result
-    /// Runs `body` only if the lock is free, and returns whether it ran.
+    /// Runs `body` only if the lock is free, and returns nil otherwise.
     @discardableResult
-    func ifFree(for operation: VMOperation, _ body: nonisolated(nonsending) () async -> Void) async -> Bool
+    func ifFree<Result, Failure>(
+        for operation: VMOperation, _ body: nonisolated(nonsending) () async throws(Failure) -> Result
+    ) async throws(Failure) -> Result?
     /// Lets a power-off preempt the holder of the lock while it waits. Returns nil if that happened.
     func yielding<Result, Failure: Error>(
         _ wait: nonisolated(nonsending) () async throws(Failure) -> Result
@@ -74,9 +76,19 @@ extension VMHandle {
         try await withOperationLock(for: operation, within: Self.patience, body)
     }
 
-    /// Takes the lock for an operation that is a bulk copy from beginning to end. The status of the VM shows its progress.
+    /// Runs `body` under the lock, and translates its error.
     ///
     /// - Parameter doing: Describes the operation in the message of an error.
+    package func withOperationLock<Result>(
+        for operation: VMOperation, within patience: Duration? = nil, while doing: String,
+        _ body: nonisolated(nonsending) () async throws -> Result
+    ) async throws(APIError) -> Result {
+        try await withOperationLock(for: operation, within: patience ?? Self.patience) { () async throws(APIError) in
+            do { return try await body() } catch { throw translate(error, while: doing) }
+        }
+    }
+
+    /// Takes the lock for an operation that is a bulk copy from beginning to end. The status of the VM shows its progress.
     package func withOperationLock<Value: Sendable>(
         for operation: VMOperation, copyingAs activity: VMActivity, while doing: String,
         _ body: nonisolated(nonsending) @escaping (DiskProgress) async throws -> Value
