@@ -80,7 +80,7 @@ struct ImportRecoveryTests {
             for name in ["web", "file"] {
                 let machine = try await shell.client.machine(VMName(name)).machine
                 let disk = try #require(machine.definition.disks.first)
-                #expect(disk.isThin == true && machine.room(of: disk.name) < disk.byteCount)
+                #expect(disk.isThin == true && machine.room(of: disk.name) < disk.byteCount, "\(name)")
                 try await shell.run("apus vm snapshot create \(name) first")
                 let copy = try await LabImage.disk(disk.name, of: machine.name, in: shell.lab)
                 #expect(try await copy.difference(from: LabImage(host.directory + "/a.raw")) == nil)

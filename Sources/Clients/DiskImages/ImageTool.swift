@@ -83,7 +83,9 @@ enum ImageTool {
         let answer = try await ask(
             image, ["measure", "--output=json", "-O", "qcow2", name(.input, driver, options: options)], for: Answer.self)
         // The tool counts the metadata of a full disk, which is 2.5 GiB for an empty disk of 16 TiB.
-        let unallocated = answer.full - min(answer.required, answer.full)
+        var unallocated = answer.full - min(answer.required, answer.full)
+        // QEMU reports every block of a VHDX as allocated. The format has no compression, so the size of the file limits its data.
+        if driver == "vhdx" { unallocated = diskBytes - min(image.byteCount, diskBytes) }
         let clusters = (diskBytes - min(unallocated, diskBytes)) / ThinImage.clusterBytes + 1
         let tables = driver == "qcow2" ? try await ThinImage(in: image).tableCount() : nil
         return min(answer.required, ThinImage.byteCount(clusters: clusters, tables: min(tables ?? clusters, clusters)))
