@@ -177,50 +177,22 @@ public actor PersistentReservations {
     private func run(
         _ command: SCSICommand, until deadline: ContinuousClock.Instant, isRead: Bool = true
     ) async throws(ReservationError) -> SCSIReply {
-        var last = "none"
-        var pause = Duration.milliseconds(2)
-        while true {
-            let left = deadline - .now
-            guard left > .zero else { throw .notReady(disk: disk, command: command.name, last: last) }
-            let reply: SCSIReply
-            do throws(SCSITransportError) { reply = try await transport.execute(command, on: lun, within: left) } catch {
-                guard error.cause == .reset else { throw .transport(error) }
-                guard isRead else { throw .interrupted(disk: disk, command: command.name, last: "a reset issued by this node") }
-                last = "reset"
-                continue
+        do throws(SCSICommandFailure) {
+            return try await transport.execute(
+                command, on: lun, of: disk, until: deadline, isRepeatable: isRead, longestPause: .milliseconds(100))
+        } catch {
+            switch error {
+            case .transport(let error) where error.cause == .reset:
+                throw .interrupted(disk: disk, command: command.name, last: "a reset issued by this node")
+            case .transport(let error): throw .transport(error)
+            case .notReady(let last): throw .notReady(disk: disk, command: command.name, last: last)
+            case .conflict: throw .conflict(disk: disk, command: command.name)
+            case .preempted: throw .preempted(disk: disk, command: command.name)
+            case .aborted(let reply):
+                throw .interrupted(disk: disk, command: command.name, last: reply.sense?.description ?? reply.status.description)
+            case .refused(let reply): throw .refused(disk: disk, command: command.name, reply.status, reply.sense)
             }
-            last = reply.sense?.description ?? reply.status.description
-            switch reply.status {
-            case .good, .conditionMet: return reply
-            case .reservationConflict: throw .conflict(disk: disk, command: command.name)
-            case .busy, .taskSetFull: break
-            case .taskAborted:
-                guard isRead else { throw .interrupted(disk: disk, command: command.name, last: last) }
-            case .checkCondition:
-                guard let sense = reply.sense, !sense.isDeferred else { throw refusal(command, reply) }
-                if sense.isReservationPreempted { throw .preempted(disk: disk, command: command.name) }
-                switch sense.key {
-                case .recoveredError: return reply
-                case .unitAttention: continue
-                case .notReady where sense.code == 0x0401 || sense.code == 0x040a: break
-                case .abortedCommand where isRead: break
-                case .abortedCommand: throw .interrupted(disk: disk, command: command.name, last: last)
-                default: throw refusal(command, reply)
-                }
-            default: throw refusal(command, reply)
-            }
-            do { try await Task.sleep(for: min(pause, left)) } catch {
-                throw .transport(
-                    SCSITransportError(
-                        cause: .cancelled, outcome: .notSent,
-                        description: "\(command.name) on \(disk) was canceled while the disk was busy."))
-            }
-            pause = min(pause * 2, .milliseconds(100))
         }
-    }
-
-    private func refusal(_ command: SCSICommand, _ reply: SCSIReply) -> ReservationError {
-        .refused(disk: disk, command: command.name, reply.status, reply.sense)
     }
 
     private func parse<Value>(

@@ -18,62 +18,17 @@ struct LogicalUnit: Sendable {
     func run(
         _ command: SCSICommand, until deadline: ContinuousClock.Instant, repetition: Repetition = .idempotent
     ) async throws(SharedDiskError) -> SCSIReply {
-        var last = "none"
-        var pause = Duration.milliseconds(2)
-        while true {
-            let left = deadline - .now
-            guard left > .zero else { throw .notReady(disk: name, command: command.name, last: last) }
-            let reply: SCSIReply
-            do throws(SCSITransportError) {
-                reply = try await transport.execute(command, on: lun, within: left)
-            } catch {
-                // The transport's own reset, meant for another command, took this one with it.
-                guard error.cause == .reset, repetition == .idempotent else { throw .transport(error) }
-                last = "reset"
-                continue
+        do throws(SCSICommandFailure) {
+            return try await transport.execute(
+                command, on: lun, of: name, until: deadline, isRepeatable: repetition == .idempotent, longestPause: .milliseconds(250))
+        } catch {
+            switch error {
+            case .transport(let error): throw .transport(error)
+            case .notReady(let last): throw .notReady(disk: name, command: command.name, last: last)
+            case .conflict: throw .reservationConflict(disk: name, command: command.name)
+            case .preempted: throw .reservationPreempted(disk: name)
+            case .aborted(let reply), .refused(let reply): throw .refused(disk: name, command: command.name, reply.status, reply.sense)
             }
-            switch try verdict(on: reply, to: command, repetition) {
-            case .done: return reply
-            case .again: last = reply.sense?.description ?? reply.status.description
-            case .later:
-                last = reply.sense?.description ?? reply.status.description
-                try await wait(min(pause, left), command)
-                pause = min(pause * 2, .milliseconds(250))
-            }
-        }
-    }
-
-    private enum Verdict { case done, again, later }
-
-    private func verdict(
-        on reply: SCSIReply, to command: SCSICommand, _ repetition: Repetition
-    ) throws(SharedDiskError) -> Verdict {
-        switch reply.status {
-        case .good, .conditionMet: return .done
-        case .reservationConflict: throw .reservationConflict(disk: name, command: command.name)
-        case .busy, .taskSetFull: return .later
-        case .taskAborted where repetition == .idempotent: return .later
-        case .checkCondition:
-            guard let sense = reply.sense, !sense.isDeferred else { break }
-            if sense.isReservationPreempted { throw .reservationPreempted(disk: name) }
-            switch sense.key {
-            case .recoveredError: return .done
-            case .unitAttention: return .again
-            // Becoming ready; standby and transition of asymmetric access count too.
-            case .notReady where sense.code == 0x0401 || sense.code == 0x040a: return .later
-            case .abortedCommand where repetition == .idempotent: return .later
-            default: break
-            }
-        default: break
-        }
-        throw .refused(disk: name, command: command.name, reply.status, reply.sense)
-    }
-
-    private func wait(_ pause: Duration, _ command: SCSICommand) async throws(SharedDiskError) {
-        do { try await Task.sleep(for: pause) } catch {
-            throw .transport(
-                SCSITransportError(
-                    cause: .cancelled, outcome: .notSent, description: "\(command.name) on \(name) was canceled while the disk was busy."))
         }
     }
 
