@@ -17,9 +17,7 @@ final class DataPathLine: Sendable {
         /// The frames that the executor's thread has to send, or is sending.
         var queuedFrames = 0
         var lastNumber: UInt64 = 0
-        var waiting: [UInt64: (continuation: CheckedContinuation<Outcome, Never>, end: ContinuousClock.Instant)] = [:]
-        /// Cancelled before they were waited for.
-        var cancelledEarly: Set<UInt64> = []
+        var waiting: [UInt64: @Sendable (Outcome) -> Void] = [:]
         var status: DataPathStatus?
         var loss: String?
         var watch: DescriptorWatch?
@@ -56,31 +54,16 @@ final class DataPathLine: Sendable {
             state.lastNumber += 1
             return state.lastNumber
         }
-        defer { _ = state.withLock { $0.cancelledEarly.remove(number) } }
-        return await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in
-                let refusal: Outcome? = state.withLock { state in
-                    if let loss = state.loss { return .lost(loss) }
-                    if state.cancelledEarly.remove(number) != nil { return .cancelled }
-                    state.waiting[number] = (continuation, .now + limit)
-                    setAlarm(state)
-                    return nil
-                }
-                if let refusal { return continuation.resume(returning: refusal) }
-                send(request, data, number)
+        defer { state.withLock { $0.waiting[number] = nil } }
+        let outcome: Outcome? = await firstResult(within: limit) { finish in
+            let loss = state.withLock { state in
+                state.waiting[number] = finish
+                return state.loss
             }
-        } onCancel: {
-            settle(number, .cancelled, orRemember: true)
+            if let loss { return finish(.lost(loss)) }
+            if !Task.isCancelled { send(request, data, number) }
         }
-    }
-
-    private func settle(_ number: UInt64, _ outcome: Outcome, orRemember: Bool = false) {
-        let waiting = state.withLock { state in
-            let waiting = state.waiting.removeValue(forKey: number)
-            if waiting == nil, orRemember, state.loss == nil { state.cancelledEarly.insert(number) }
-            return waiting
-        }
-        waiting?.continuation.resume(returning: outcome)
+        return outcome ?? (Task.isCancelled ? .cancelled : .late)
     }
 
     /// Sends a small frame on the caller's thread if the socket accepts it without blocking. The executor's thread sends the rest, in order.
@@ -98,11 +81,6 @@ final class DataPathLine: Sendable {
         }
     }
 
-    private func setAlarm(_ state: State) {
-        guard let next = state.waiting.values.lazy.map(\.end).min() else { return }
-        executor.setAlarm(at: next) { [weak self] in self?.lookAtTheClock() }
-    }
-
     /// On the executor's thread, as all below.
     private func send(_ bytes: [UInt8], from start: Int) {
         defer { state.withLock { $0.queuedFrames -= 1 } }
@@ -118,13 +96,6 @@ final class DataPathLine: Sendable {
         }
     }
 
-    private func lookAtTheClock() {
-        let now = ContinuousClock.now
-        let late = state.withLock { $0.waiting.filter { $0.value.end <= now }.map(\.key) }
-        for number in late { settle(number, .late) }
-        state.withLock { setAlarm($0) }
-    }
-
     private func receive() {
         let hasEnded = state.withLock { state in
             while true {
@@ -138,7 +109,7 @@ final class DataPathLine: Sendable {
             while let frame = try state.withLock({ try DataPathFrame.next(from: &$0.received) }) {
                 let reply = try frame.decoded(as: DataPathReply.self)
                 if frame.number != 0 {
-                    settle(frame.number, .answered(reply, frame.data))
+                    state.withLock { $0.waiting[frame.number] }?(.answered(reply, frame.data))
                 } else if case .status(let status) = reply {
                     state.withLock { $0.status = status }
                     onChange(status)
@@ -155,7 +126,7 @@ final class DataPathLine: Sendable {
             return (state.waiting, state.watch)
         }
         watch?.end()
-        for entry in waiting.values { entry.continuation.resume(returning: .lost(reason)) }
+        for finish in waiting.values { finish(.lost(reason)) }
     }
 
     func close() { executor.run { [self] in lose("the connection was closed") } }

@@ -1,5 +1,6 @@
 import CProcess
 import Dispatch
+import Executors
 import Glibc
 import Synchronization
 
@@ -9,13 +10,8 @@ final class ProcessHandle: Sendable {
     private let descriptor: Int32
     /// Safe: sources may be used from any thread (dispatch_source_create(3)); the type is only not marked so.
     nonisolated(unsafe) private let source: any DispatchSourceRead
-    private let state = Mutex(State())
-
-    private struct State {
-        var hasEnded = false
-        var nextWaiter = 0
-        var waiters: [Int: CheckedContinuation<Void, Never>] = [:]
-    }
+    private let hasExited = Atomic(false)
+    private let exit = Broadcast()
 
     /// - Returns: nil when the process has ended, or its number belongs to another one by now.
     init?(_ identity: ProcessIdentity) {
@@ -47,33 +43,13 @@ final class ProcessHandle: Sendable {
         close(descriptor)
     }
 
-    var hasEnded: Bool {
-        state.withLock { $0.hasEnded } || cprocess_pidfd_wait(descriptor, 0) == 1
-    }
+    var hasEnded: Bool { hasExited.load(ordering: .acquiring) || cprocess_pidfd_wait(descriptor, 0) == 1 }
 
     /// Blocks; only for threads of their own.
     func waitBlocking(milliseconds: Int32) -> Bool { cprocess_pidfd_wait(descriptor, milliseconds) == 1 }
 
     /// Returns when the process has ended or the task is cancelled.
-    func waitForEnd() async {
-        let number = state.withLock { state in
-            state.nextWaiter += 1
-            return state.nextWaiter
-        }
-        await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in
-                let isOver = state.withLock { state in
-                    // The cancellation handler may have run already; then there will be nobody to resume it later.
-                    if state.hasEnded || Task.isCancelled { return true }
-                    state.waiters[number] = continuation
-                    return false
-                }
-                if isOver { continuation.resume() }
-            }
-        } onCancel: {
-            state.withLock { $0.waiters.removeValue(forKey: number) }?.resume()
-        }
-    }
+    func waitForEnd() async { await exit.wait(within: nil) { hasExited.load(ordering: .acquiring) } }
 
     /// SIGKILL; nothing happens when it has ended.
     func kill() { _ = cprocess_pidfd_signal(descriptor, SIGKILL) }
@@ -87,12 +63,8 @@ final class ProcessHandle: Sendable {
     }
 
     private func ended() {
-        let waiters = state.withLock { state in
-            state.hasEnded = true
-            defer { state.waiters = [:] }
-            return state.waiters.values.map { $0 }
-        }
+        hasExited.store(true, ordering: .releasing)
         source.cancel()
-        for waiter in waiters { waiter.resume() }
+        exit.signal()
     }
 }

@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import Logging
 import NIOCore
@@ -44,8 +45,7 @@ public actor QMPClient {
     /// Whether QEMU has answered a command. The first command is the capability negotiation.
     private var hasReply = false
     private var ending: QMPDisconnection?
-    private var endWaiters: [Int: AsyncStream<QMPDisconnection>.Continuation] = [:]
-    private var lastEndWaiter = 0
+    private let ends = Broadcast()
     /// The calls of ``executeBlocking(_:within:)`` in progress, and the time when the last one ended.
     private var blockingCount = 0
     private var unblockedAt: ContinuousClock.Instant?
@@ -252,17 +252,8 @@ public actor QMPClient {
     /// - Parameter deadline: nil waits as long as the connection lasts, or until the task is cancelled.
     /// - Throws: ``QMPError/timeout(command:deadline:)`` or ``QMPError/cancelled(command:)``.
     public func whenClosed(within deadline: Duration? = nil) async throws(QMPError) -> QMPDisconnection {
+        await ends.wait(within: deadline?.boundedForWaiting) { ending != nil }
         if let ending { return ending }
-        lastEndWaiter += 1
-        let key = lastEndWaiter
-        let (stream, continuation) = AsyncStream.makeStream(of: QMPDisconnection.self)
-        endWaiters[key] = continuation
-        let timer = deadline.map { channel.eventLoop.scheduleTask(in: $0.timeAmount) { continuation.finish() } }
-        defer {
-            timer?.cancel()
-            endWaiters[key] = nil
-        }
-        for await reason in stream { return reason }
         let wait = "the end of the monitor connection"
         throw if let deadline, !Task.isCancelled { .timeout(command: wait, deadline: deadline) } else { .cancelled(command: wait) }
     }
@@ -339,11 +330,7 @@ public actor QMPClient {
         unsent = []
         for subscriber in subscribers.values { subscriber.finish() }
         subscribers = [:]
-        for waiter in endWaiters.values {
-            waiter.yield(reason)
-            waiter.finish()
-        }
-        endWaiters = [:]
+        ends.signal()
     }
 }
 
