@@ -16,11 +16,7 @@ enum PoolOSDs {
                 var op: String
                 var item: Int?
             }
-            enum CodingKeys: String, CodingKey {
-                case name = "rule_name"
-                case steps
-            }
-            var name: String
+            var ruleName: String
             var steps: [Step]
         }
         var buckets: [Bucket]
@@ -38,8 +34,8 @@ enum PoolOSDs {
 
     /// The OSDs that a CRUSH rule can select and that are up and in, from the output of `osd crush dump` and `osd tree`.
     static func active(rule name: String, crushDump: Data, tree: Data) throws(CephError) -> Set<Int> {
-        let map: CRUSHMap = try decode(crushDump)
-        guard let rule = map.rules.first(where: { $0.name == name }) else {
+        let map: CRUSHMap = try decode(crushDump, of: "osd crush dump")
+        guard let rule = map.rules.first(where: { $0.ruleName == name }) else {
             throw CephError(ENOENT, "The CRUSH map has no rule \(name). See: ceph osd crush rule ls")
         }
         // Buckets have negative IDs. A rule for a device class takes a shadow bucket that contains only OSDs of that class.
@@ -53,13 +49,11 @@ enum PoolOSDs {
 
     /// All OSDs that are up and in.
     static func active(inTree output: Data) throws(CephError) -> [Int] {
-        (try decode(output) as Tree).nodes.filter { $0.status == "up" && $0.reweight ?? 0 > 0 }.map(\.id)
+        (try decode(output, of: "osd tree") as Tree).nodes.filter { $0.status == "up" && $0.reweight ?? 0 > 0 }.map(\.id)
     }
 
-    private static func decode<Value: Decodable>(_ output: Data) throws(CephError) -> Value {
-        do { return try JSONDecoder().decode(Value.self, from: output) } catch {
-            throw CephError(EBADMSG, "Cannot parse the CRUSH map: \(error). Use a supported Ceph version.")
-        }
+    private static func decode<Value: Decodable>(_ output: Data, of command: String) throws(CephError) -> Value {
+        do { return try CephJSON.decode(output, of: command) } catch { throw CephError(EBADMSG, error.description) }
     }
 }
 

@@ -1,8 +1,23 @@
 public import Foundation
 
-/// Repairs the JSON output of Ceph commands.
+/// The output of a Ceph command lacks a required value.
+public struct CephOutputError: Error, CustomStringConvertible {
+    public let description: String
+    public init(description: String) { self.description = description }
+}
+
+/// Repairs and decodes the JSON output of Ceph commands.
 public enum CephJSON {
     private static let nonFiniteNumbers = ["inf", "-inf", "nan", "-nan"].map { Array($0.utf8) }
+
+    /// Decodes the output of a command. Keys are converted from snake case.
+    public static func decode<Value: Decodable>(_ output: Data, of command: String) throws(CephOutputError) -> Value {
+        let decoder = JSONDecoder()
+        decoder.keyDecodingStrategy = .convertFromSnakeCase
+        do { return try decoder.decode(Value.self, from: repaired(output)) } catch {
+            throw CephOutputError(description: "Cannot parse the output of `ceph \(command)`: \(error). Use a supported Ceph version.")
+        }
+    }
 
     /// Replaces the bare words `inf` and `nan` with `null`. Ceph 18 before 18.2.5 prints them in the scores of the read balancer.
     public static func repaired(_ output: Data) -> Data {

@@ -1,26 +1,12 @@
 import ClusterModel
 public import Foundation
 
-/// The output of a Ceph command lacks a required value.
-public struct CephOutputError: Error, CustomStringConvertible {
-    public let description: String
-}
-
-/// Decodes the JSON output of a Ceph command.
-func decodeCephOutput<Value: Decodable>(_ data: Data, of command: String) throws(CephOutputError) -> Value {
-    let decoder = JSONDecoder()
-    decoder.keyDecodingStrategy = .convertFromSnakeCase
-    do { return try decoder.decode(Value.self, from: CephJSON.repaired(data)) } catch {
-        throw CephOutputError(description: "Cannot parse the output of `ceph \(command)`: \(error). Use a supported Ceph version.")
-    }
-}
-
 extension CephHealth {
     /// Parses the JSON output of `ceph status`, `ceph osd dump` and `ceph df`.
     public init(pool name: String, status: Data, osdDump: Data, usage: Data) throws(CephOutputError) {
-        let status: Status = try decodeCephOutput(status, of: "status")
-        let map: OSDMap = try decodeCephOutput(osdDump, of: "osd dump")
-        let usage: Usage = try decodeCephOutput(usage, of: "df")
+        let status: Status = try CephJSON.decode(status, of: "status")
+        let map: OSDMap = try CephJSON.decode(osdDump, of: "osd dump")
+        let usage: Usage = try CephJSON.decode(usage, of: "df")
         guard let pool = map.pools.first(where: { $0.poolName == name }) else {
             throw CephOutputError(
                 description: "The pool does not exist. If it was renamed, attach each of its volumes with: "

@@ -1,3 +1,4 @@
+import ClusterModel
 public import Foundation
 
 /// A Ceph option that determines how long I/O stalls after a Ceph host fails.
@@ -20,7 +21,7 @@ public struct CephTimeout: Hashable, Sendable, Codable {
 
     /// Parses the JSON output of `ceph config dump`. A client cannot see the `ceph.conf` of the daemons.
     public static func all(in configDump: Data) throws(CephOutputError) -> [CephTimeout] {
-        let entries: [Entry] = try decodeCephOutput(configDump, of: "config dump")
+        let entries: [Entry] = try CephJSON.decode(configDump, of: "config dump")
         func timeout(_ name: String, of daemons: [String], default standard: Int, recommended: Int) -> CephTimeout {
             let values = daemons.compactMap { daemon in highestValue(for: daemon, in: entries.filter { $0.name == name }) }
             return CephTimeout(
