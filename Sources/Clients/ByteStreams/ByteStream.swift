@@ -22,23 +22,19 @@ public final class ByteStream: Sendable {
     /// - Throws: `IOError` with the system's reason.
     public static func connect(to path: String, within limit: Duration = .seconds(2)) async throws -> ByteStream {
         try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(TimeAmount(limit))
-            .connect(unixDomainSocketPath: path) { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    let end = StreamEnd()
-                    try channel.pipeline.syncOperations.addHandler(end)
-                    return ByteStream(channel, end)
-                }
-            }
+            .connect(unixDomainSocketPath: path) { wrap($0) }
     }
 
     /// Takes a socket over that is connected already, and closes it in the end.
     public static func adopt(_ socket: Int32) async throws -> ByteStream {
-        try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).withConnectedSocket(socket) { channel in
-            channel.eventLoop.makeCompletedFuture {
-                let end = StreamEnd()
-                try channel.pipeline.syncOperations.addHandler(end)
-                return ByteStream(channel, end)
-            }
+        try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).withConnectedSocket(socket) { wrap($0) }
+    }
+
+    private static func wrap(_ channel: any Channel) -> EventLoopFuture<ByteStream> {
+        channel.eventLoop.makeCompletedFuture {
+            let end = StreamEnd()
+            try channel.pipeline.syncOperations.addHandler(end)
+            return ByteStream(channel, end)
         }
     }
 

@@ -51,6 +51,21 @@ public enum DurableFile {
         guard close(file) == 0 else { throw FileFailure(path, .close) }
     }
 
+    /// Reads an open file to its end, or until more than `limit` bytes were read.
+    ///
+    /// - Returns: nil if a read fails. `errno` then has the reason.
+    public static func read(_ file: Int32, limit: Int) -> [UInt8]? {
+        var bytes: [UInt8] = []
+        var buffer = [UInt8](repeating: 0, count: 65_536)
+        while bytes.count <= limit {
+            let count = Glibc.read(file, &buffer, buffer.count)
+            if count < 0, errno == EINTR { continue }
+            guard count > 0 else { return count == 0 ? bytes : nil }
+            bytes += buffer[..<count]
+        }
+        return bytes
+    }
+
     /// Names are on disk only when the folder is.
     public static func synchronize(folder: String) throws(FileFailure) {
         let descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)

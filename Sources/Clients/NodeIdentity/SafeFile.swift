@@ -33,18 +33,10 @@ enum SafeFile {
         var status = stat()
         guard fstat(file, &status) == 0 else { throw .unreadable(path: path, reason: lastError()) }
         guard status.st_mode & S_IFMT == S_IFREG else { throw .unreadable(path: path, reason: "it is not a regular file") }
-        var bytes = [UInt8](repeating: 0, count: largest + 1)
-        var count = 0
-        while count < bytes.count {
-            let read = bytes.withUnsafeMutableBytes { Glibc.read(file, $0.baseAddress! + count, $0.count - count) }
-            if read < 0 && errno == EINTR { continue }
-            guard read >= 0 else { throw .unreadable(path: path, reason: lastError()) }
-            if read == 0 { break }
-            count += read
-        }
-        guard count > 0 else { throw .unreadable(path: path, reason: "it is empty") }
-        guard count <= largest else { throw .unreadable(path: path, reason: "it is larger than \(largest >> 10) KiB") }
-        guard let text = String(validating: bytes[..<count], as: UTF8.self), !bytes[..<count].contains(0) else {
+        guard let bytes = DurableFile.read(file, limit: largest) else { throw .unreadable(path: path, reason: lastError()) }
+        guard !bytes.isEmpty else { throw .unreadable(path: path, reason: "it is empty") }
+        guard bytes.count <= largest else { throw .unreadable(path: path, reason: "it is larger than \(largest >> 10) KiB") }
+        guard let text = String(validating: bytes, as: UTF8.self), !bytes.contains(0) else {
             throw .unreadable(path: path, reason: "it is not a text file")
         }
         return (text, status.st_mode & 0o7777)

@@ -18,10 +18,7 @@ struct WebhookClient: Sendable {
         do {
             // A connection of its own: events are rare, and the server would have closed one that was kept.
             let http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: try configuration())
-            let answer: Result<String, any Error>
-            do { answer = .success(try await exchange(Self.request(notification, to: webhook), with: http)) } catch {
-                answer = .failure(error)
-            }
+            let answer = await Result(of: { try await exchange(Self.request(notification, to: webhook), with: http) })
             try await http.shutdown()
             return try answer.get()
         } catch let error as DeliveryError { throw error } catch { throw DeliveryError(reason(for: error)) }

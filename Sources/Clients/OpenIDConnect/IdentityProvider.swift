@@ -135,8 +135,7 @@ public final class IdentityProvider: Sendable {
             configuration.redirectConfiguration = .disallow
             configuration.httpVersion = .http1Only
             let http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
-            let answer: Result<(status: HTTPResponseStatus, body: Data), any Error>
-            do { answer = .success(try await Self.exchange(request, with: http)) } catch { answer = .failure(error) }
+            let answer = await Result(of: { try await Self.exchange(request, with: http) })
             try await http.shutdown()
             let (status, body) = try answer.get()
             if (200..<300).contains(status.code) { return try body as? Value ?? decoder.decode(Value.self, from: body) }

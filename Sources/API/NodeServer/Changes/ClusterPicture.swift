@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 
 /// The cluster as a node answered at one moment.
@@ -59,13 +60,13 @@ extension ClusterPicture {
     ///
     /// - Parameter last: What costs more to ask for is taken from there, unless it is old.
     static func take(of node: RouteTable, after last: ClusterPicture?, withDisks: Bool) async throws(APIError) -> ClusterPicture {
-        async let status = Self.answer { () async throws(APIError) in try await node.call(Endpoints.clusterStatus) }
-        async let nodes = Self.answer { () async throws(APIError) in try await node.call(Endpoints.nodes) }
-        async let machines = Self.answer { () async throws(APIError) in try await node.call(Endpoints.machines) }
-        async let tasks = Self.answer { () async throws(APIError) in try await node.call(Endpoints.tasks) }
-        async let loads = Self.answer { () async throws(APIError) in try await node.call(Endpoints.loads) }
+        async let status = Result { () async throws(APIError) in try await node.call(Endpoints.clusterStatus) }
+        async let nodes = Result { () async throws(APIError) in try await node.call(Endpoints.nodes) }
+        async let machines = Result { () async throws(APIError) in try await node.call(Endpoints.machines) }
+        async let tasks = Result { () async throws(APIError) in try await node.call(Endpoints.tasks) }
+        async let loads = Result { () async throws(APIError) in try await node.call(Endpoints.loads) }
         let lastEvent = last?.events.last?.id ?? 0
-        async let events = Self.answer { () async throws(APIError) in try await node.call(Endpoints.events, lastEvent) }
+        async let events = Result { () async throws(APIError) in try await node.call(Endpoints.events, lastEvent) }
         var disks = last?.disks
         // A SAN that is away is told by the machines and the warnings; what was known of its disks stays.
         if withDisks || disks == nil, let found = try? await node.call(Endpoints.disks) {
@@ -77,12 +78,5 @@ extension ClusterPicture {
             machines: Dictionary(try await machines.get().map { ($0.machine.name, $0) }) { $1 }, disks: disks ?? [:],
             tasks: Dictionary(try await tasks.get().map { ($0.id, $0) }) { $1 },
             load: Dictionary(try await loads.get().map { ($0.node, $0) }) { $1 }, events: history.suffix(ClusterState.historyLimit))
-    }
-
-    /// `async let` knows no typed errors.
-    private static func answer<Value: Sendable>(
-        _ question: () async throws(APIError) -> Value
-    ) async -> Result<Value, APIError> {
-        do throws(APIError) { return .success(try await question()) } catch { return .failure(error) }
     }
 }

@@ -19,18 +19,9 @@ enum FileStep {
             throw .file(path: path, operation: "open", errno: errno)
         }
         defer { close(file) }
-        var bytes: [UInt8] = []
-        var buffer = [UInt8](repeating: 0, count: 65_536)
-        while true {
-            let count = Glibc.read(file, &buffer, buffer.count)
-            if count == 0 { return bytes }
-            if count < 0 {
-                if errno == EINTR { continue }
-                throw .file(path: path, operation: "read", errno: errno)
-            }
-            bytes += buffer.prefix(count)
-            guard bytes.count <= limit else { throw .file(path: path, operation: "read (more than \(limit) bytes)", errno: EFBIG) }
-        }
+        guard let bytes = DurableFile.read(file, limit: limit) else { throw .file(path: path, operation: "read", errno: errno) }
+        guard bytes.count <= limit else { throw .file(path: path, operation: "read (more than \(limit) bytes)", errno: EFBIG) }
+        return bytes
     }
 
     /// - Returns: nil when there is no such file.

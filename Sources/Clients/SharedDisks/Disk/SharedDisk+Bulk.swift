@@ -86,7 +86,7 @@ extension SharedDisk {
 }
 
 /// Whether there is nothing in these bytes. Comparing them with themselves, one further on, leaves the work to `memcmp`.
-func isAllZero(_ bytes: [UInt8]) -> Bool {
+package func isAllZero(_ bytes: [UInt8]) -> Bool {
     bytes.withUnsafeBytes { buffer in
         guard let start = buffer.baseAddress, let first = buffer.first else { return true }
         return first == 0 && memcmp(start, start + 1, buffer.count - 1) == 0

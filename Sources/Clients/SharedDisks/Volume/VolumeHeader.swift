@@ -33,7 +33,9 @@ struct VolumeHeader: Hashable, Sendable {
         bytes.append(text: cluster, limit: Self.clusterLimit)
         return bytes.sealed()
     }
+}
 
+extension VolumeHeader {
     /// Nil when all is zero.
     init?(parsing slot: ArraySlice<UInt8>) throws(MalformedData) {
         let reader = ByteReader(slot, subject: "The volume header")
@@ -48,15 +50,6 @@ struct VolumeHeader: Hashable, Sendable {
         epoch = try reader.integer(at: 40)
         label = try reader.text(at: 48, limit: Self.labelLimit)
         cluster = try reader.text(at: 48 + 4 + Self.labelLimit, limit: Self.clusterLimit)
-    }
-
-    init(state: State, sequence: UInt64, id: UUID, epoch: UInt64, label: String, cluster: String) {
-        self.state = state
-        self.sequence = sequence
-        self.id = id
-        self.epoch = epoch
-        self.label = label
-        self.cluster = cluster
     }
 }
 

@@ -21,18 +21,9 @@ struct ShareFolder: Sendable {
             throw failure("\(name) cannot be opened")
         }
         defer { close(file) }
-        var bytes: [UInt8] = []
-        var buffer = [UInt8](repeating: 0, count: 1 << 16)
-        while true {
-            let count = Foundation.read(file, &buffer, buffer.count)
-            guard count >= 0 else {
-                if errno == EINTR { continue }
-                throw failure("\(name) cannot be read")
-            }
-            guard count > 0 else { return bytes }
-            guard bytes.count + count <= Self.largestFile else { throw .share(path: path, "\(name) exceeds the maximum size") }
-            bytes += buffer[..<count]
-        }
+        guard let bytes = DurableFile.read(file, limit: Self.largestFile) else { throw failure("\(name) cannot be read") }
+        guard bytes.count <= Self.largestFile else { throw .share(path: path, "\(name) exceeds the maximum size") }
+        return bytes
     }
 
     /// After this the file is the new one, also after a loss of power; before, it is the old one.

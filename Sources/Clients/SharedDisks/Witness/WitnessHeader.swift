@@ -3,15 +3,11 @@ import SCSI
 
 /// What a witness says about itself. Two slots; the valid one with the higher sequence counts.
 struct WitnessHeader: Hashable, Sendable {
-    enum State: UInt32, Hashable, Sendable {
-        /// Being initialised: there is no witness yet.
-        case preparing = 1
-        case complete = 2
-    }
     static let version: UInt32 = 1
     private static let magic = Array("APUSWIT1".utf8)
 
-    var state: State
+    /// The disk is no witness while it is being prepared.
+    var state: VolumeHeader.State
     /// Rises with every write.
     var sequence: UInt64
     var cluster: UUID
@@ -20,15 +16,6 @@ struct WitnessHeader: Hashable, Sendable {
     var slotByteCount: UInt64
     /// Drawn at random when the witness was initialised: ``VoteTable/witnessID``.
     var number: UInt64
-
-    init(state: State, sequence: UInt64, cluster: UUID, clusterName: String, slotByteCount: UInt64, number: UInt64) {
-        self.state = state
-        self.sequence = sequence
-        self.cluster = cluster
-        self.clusterName = clusterName
-        self.slotByteCount = slotByteCount
-        self.number = number
-    }
 
     func encoded() -> [UInt8] {
         var bytes = Self.magic
@@ -41,12 +28,14 @@ struct WitnessHeader: Hashable, Sendable {
         bytes.append(text: clusterName, limit: VolumeHeader.clusterLimit)
         return bytes.sealed()
     }
+}
 
+extension WitnessHeader {
     init(parsing slot: ArraySlice<UInt8>, diskByteCount: UInt64) throws(MalformedData) {
         let reader = ByteReader(slot.prefix(VolumeLayout.structureByteCount), subject: "The witness header")
         try reader.checkStructure(magic: Self.magic, version: Self.version)
         let stateNumber: UInt32 = try reader.integer(at: 12)
-        guard let state = State(rawValue: stateNumber) else { throw reader.malformed("unknown state \(stateNumber)") }
+        guard let state = VolumeHeader.State(rawValue: stateNumber) else { throw reader.malformed("unknown state \(stateNumber)") }
         self.state = state
         sequence = try reader.integer(at: 16)
         cluster = UUID(bytes: try reader.slice(at: 24, count: 16))

@@ -25,7 +25,7 @@ struct ScratchQuestion: ProbeQuestion {
             await traces.remove(trace)
         }
         let before = try await disk.read(byteOffset: ScratchArea.byteOffset, count: ScratchArea.byteCount)
-        let trace = ScratchTrace(id: UUID(), run: context.run, disk: disk.id, original: Self.isAllZero(before) ? nil : Data(before))
+        let trace = ScratchTrace(id: UUID(), run: context.run, disk: disk.id, original: isAllZero(before) ? nil : Data(before))
         try await traces.write(trace)
         let storage = context.storage
         do {
@@ -45,14 +45,6 @@ struct ScratchQuestion: ProbeQuestion {
         } catch {
             await traces.remove(trace)
             throw error
-        }
-    }
-
-    private static func isAllZero(_ bytes: [UInt8]) -> Bool {
-        // Comparing them with themselves, one further on, leaves the work to memcmp.
-        bytes.withUnsafeBytes { buffer in
-            guard let start = buffer.baseAddress, let first = buffer.first else { return true }
-            return first == 0 && memcmp(start, start + 1, buffer.count - 1) == 0
         }
     }
 

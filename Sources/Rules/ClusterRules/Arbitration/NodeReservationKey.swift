@@ -24,7 +24,7 @@ public struct NodeReservationKey: Hashable, Sendable, CustomStringConvertible {
     public var description: String { "0x" + String(rawValue, radix: 16) }
 
     /// FNV-1a, folded: two clusters on one array should have different keys, nothing more.
-    private static func hash(_ cluster: UUID) -> UInt16 {
+    public static func hash(_ cluster: UUID) -> UInt16 {
         let hash = withUnsafeBytes(of: cluster.uuid) { bytes in
             bytes.reduce(0xcbf2_9ce4_8422_2325 as UInt64) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
         }

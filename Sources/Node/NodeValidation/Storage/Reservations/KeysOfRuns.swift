@@ -1,3 +1,4 @@
+import ClusterRules
 import Foundation
 import SCSI
 
@@ -9,23 +10,16 @@ extension ReservationKey {
     ///   - number: Only its last 16 bits count.
     init(run: UUID, node: Int, number: Int) {
         self.init(
-            rawValue: Self.validationMagic << 48 | UInt64(Self.hash(run)) << 32 | UInt64(UInt16(truncatingIfNeeded: node)) << 16
+            rawValue: Self.validationMagic << 48 | UInt64(NodeReservationKey.hash(run)) << 32 | UInt64(UInt16(truncatingIfNeeded: node))
+                << 16
                 | UInt64(UInt16(truncatingIfNeeded: number)))
     }
 
     /// Whether it was made for this run.
-    func belongs(to run: UUID) -> Bool { isOfValidation && UInt16(truncatingIfNeeded: rawValue >> 32) == Self.hash(run) }
+    func belongs(to run: UUID) -> Bool { isOfValidation && UInt16(truncatingIfNeeded: rawValue >> 32) == NodeReservationKey.hash(run) }
     var isOfValidation: Bool { rawValue >> 48 == Self.validationMagic }
     /// Made by a cluster of ours.
     var isOfCluster: Bool { rawValue >> 48 == 0x4150 }
 
     private static let validationMagic: UInt64 = 0x4156
-
-    /// FNV-1a, folded: two runs on one array should have different keys, nothing more.
-    private static func hash(_ run: UUID) -> UInt16 {
-        let hash = withUnsafeBytes(of: run.uuid) { bytes in
-            bytes.reduce(0xcbf2_9ce4_8422_2325 as UInt64) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
-        }
-        return UInt16(truncatingIfNeeded: hash ^ hash >> 16 ^ hash >> 32 ^ hash >> 48)
-    }
 }
