@@ -360,14 +360,15 @@ let package = Package(
             ]),
 
         // Pure, or with parts that need no lab.
-        .target(name: "TestSupport", dependencies: ["Executors"], path: "Tests/TestSupport", swiftSettings: strict),
-        tests("ClusterModelTests", ["ClusterModel"]),
-        tests("ClusterRulesTests", ["ClusterModel", "ClusterRules", "SeededRandom"]),
+        .target(
+            name: "TestSupport", dependencies: ["ClusterModel", "Executors", "Processes"], path: "Tests/TestSupport", swiftSettings: strict),
+        tests("ClusterModelTests", ["TestSupport", "ClusterModel"]),
+        tests("ClusterRulesTests", ["TestSupport", "ClusterModel", "ClusterRules", "SeededRandom"]),
         tests("SimulationTests", ["TestSupport", "ClusterModel", "ClusterRules", "ReservationRules", "SeededRandom", "Simulation"]),
         tests("MachineRulesTests", ["TestSupport", "ClusterModel", "MachineRules", "SeededRandom"]),
-        tests("MigrationRulesTests", ["ClusterModel", "MachineRules", "MigrationRules", "SeededRandom"]),
+        tests("MigrationRulesTests", ["TestSupport", "ClusterModel", "MachineRules", "MigrationRules", "SeededRandom"]),
         tests("ValidationTests", ["TestSupport", "ClusterModel", "NodeHost", "NodeValidation", "SCSI", "SeededRandom", "Validation"]),
-        tests("ValidationReportTests", ["ClusterAPI", "ClusterModel", "Validation", "ValidationReport"]),
+        tests("ValidationReportTests", ["TestSupport", "ClusterAPI", "ClusterModel", "Validation", "ValidationReport"]),
         tests("VMDefinitionsTests", ["TestSupport", "ClusterModel", "SeededRandom", "VMDefinitions"]),
         tests(
             "ApplyTests",
@@ -376,37 +377,37 @@ let package = Package(
         tests("VMImportTests", ["Checksums", "ClusterModel", "SeededRandom", "VMDefinitions", "VMImport"]),
         tests("BenchTests", ["Bench", "SeededRandom"]),
         tests("DurableFilesTests", ["DurableFiles"]),
-        tests("ExecutorsTests", ["Executors", "TestSupport"]),
+        tests("ExecutorsTests", ["TestSupport", "Executors"]),
         tests("ProcessesTests", ["Processes"]),
         tests("SCSITests", ["SCSI", "SeededRandom"]),
-        tests("FenceAgentsTests", ["ClusterModel", "FenceAgents", subprocess]),
-        tests("NotificationsTests", ["ClusterModel", "Notifications", subprocess]),
+        tests("FenceAgentsTests", ["TestSupport", "ClusterModel", "FenceAgents"]),
+        tests("NotificationsTests", ["TestSupport", "ClusterModel", "Notifications"]),
         tests("NBDTests", ["NBD"]),
-        tests("NBDClientTests", ["NBDClient", "Processes"]),
+        tests("NBDClientTests", ["TestSupport", "NBDClient", "Processes"]),
         tests(
             "DataPathServerTests",
             [
-                "ClusterModel", "DataPath", "DataPathServer", "EmulatedDisks", "ISCSI", "NBD", "SCSI", "SeededRandom", "SharedDisks",
-                "UnixSockets",
+                "TestSupport", "ClusterModel", "DataPath", "DataPathServer", "EmulatedDisks", "ISCSI", "NBD", "SCSI", "SeededRandom",
+                "SharedDisks", "UnixSockets",
             ]),
         tests("MemoryRelayTests", ["MemoryRelay", "NodeIdentity", "SeededRandom", "UnixSockets"]),
-        tests("CloudInitSeedTests", ["CloudInitSeed", "ClusterModel", subprocess]),
-        tests("DiskImagesTests", ["Checksums", "DiskImages", "Executors", "Processes", "SeededRandom", subprocess]),
+        tests("CloudInitSeedTests", ["TestSupport", "CloudInitSeed", "ClusterModel"]),
+        tests("DiskImagesTests", ["TestSupport", "Checksums", "DiskImages", "Executors", "Processes", "SeededRandom", subprocess]),
         tests("SourceDisksTests", ["DiskImages", "Executors", "Lab", "Processes", "SeededRandom", "SourceDisks", "SourceHosts"]),
         tests("RecoveryPointsTests", ["DiskImages", "RecoveryPoints", "SeededRandom"]),
         tests(
             "ResticTests", ["ClusterModel", "DiskImages", "NBDClient", "Restic", "TestSupport", subprocess], exclude: ["EmptyRepository"]),
-        tests("QMPTests", ["TestSupport", "QMP", "UnixSockets", nioCore, nioPosix, subprocess], exclude: ["Transcripts"]),
-        tests("NodeIdentityTests", ["NodeIdentity", subprocess]),
+        tests("QMPTests", ["TestSupport", "QMP", "UnixSockets", nioCore, nioPosix], exclude: ["Transcripts"]),
+        tests("NodeIdentityTests", ["TestSupport", "NodeIdentity"]),
         tests("OpenIDConnectTests", ["ClusterModel", "OpenIDConnect", crypto, cryptoExtras]),
         tests("SiteLinkTests", ["ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "SiteLink", logging]),
-        tests("PAMTests", ["PAM"]),
+        tests("PAMTests", ["TestSupport", "PAM"]),
         tests(
             "ControllerTests",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "Heartbeat", "MachineRules", "Membership",
-                "NodeContext", "NodeHost", "NodeStorage", "QEMU", "SCSI", "SeededRandom", "SharedDisks", "UnixSockets", "VMBackup",
-                "VMMigration", "VMProcess", "VMReplication", "VMRuntime", "Watchdog", logging,
+                "TestSupport", "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "Heartbeat", "MachineRules",
+                "Membership", "NodeContext", "NodeHost", "NodeStorage", "QEMU", "SCSI", "SeededRandom", "SharedDisks", "UnixSockets",
+                "VMBackup", "VMMigration", "VMProcess", "VMReplication", "VMRuntime", "Watchdog", logging,
             ]),
         tests(
             "NodeServiceTests",
@@ -420,32 +421,34 @@ let package = Package(
         tests(
             "MembershipTests",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "Executors", "Membership", "NodeClient", "NodeIdentity",
-                "NodeServer", "SeededRandom", "SharedDisks", "Validation", logging, subprocess,
+                "TestSupport", "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "Executors", "Membership", "NodeClient",
+                "NodeIdentity", "NodeServer", "SeededRandom", "SharedDisks", "Validation", logging,
             ]),
         tests(
             "NodeServerTests",
             [
                 "TestSupport", "apus", "ClusterAPI", "ClusterModel", "EmulatedDisks", "NodeClient", "NodeIdentity", "NodeServer",
-                "NodeService", "NodeValidation",
-                "SeededRandom", "Validation", argumentParser, lifecycle, logging, subprocess,
+                "NodeService", "NodeValidation", "SeededRandom", "Validation", argumentParser, lifecycle, logging,
             ]),
         // A process of its own, to be killed and traced by the tests.
         program("Tests/StoreWriter", ["ClusterModel", "ClusterStore", "SeededRandom"]),
-        tests("ClusterStoreTests", ["ClusterModel", "ClusterStore", "SeededRandom", "StoreWriter", grdb, subprocess]),
+        tests("ClusterStoreTests", ["TestSupport", "ClusterModel", "ClusterStore", "SeededRandom", "StoreWriter", grdb]),
 
         // With the real thing at the other end.
         // Makes the client's calls from within a test node's network namespace.
         program("Tests/CorosyncProbe", ["Corosync", "Executors"]),
-        tests("CorosyncTests", ["ClusterModel", "Corosync", "CorosyncProbe", "Executors", "TestSupport", subprocess]),
-        program("Tests/CephProbe", ["Ceph", "ClusterModel", "EmulatedDisks", "ReservationRules", "SCSI"]),
+        tests("CorosyncTests", ["ClusterModel", "Corosync", "CorosyncProbe", "Executors", "TestSupport"]),
+        program("Tests/CephProbe", ["Executors", "Ceph", "ClusterModel", "EmulatedDisks", "ReservationRules", "SCSI"]),
         tests("CephTests", ["CCeph", "Ceph", "ClusterModel", "ReservationRules"]),
-        tests("KernelDisksTests", ["ClusterModel", "KernelDisks", "SCSI", "SharedDisks"]),
-        tests("QEMUTests", ["ClusterAPI", "ClusterModel", "QEMU", "QMP", "SeededRandom", "UnixSockets", "VMProcess", subprocess]),
-        tests("SwitchoverFramesTests", ["SwitchoverFrames", subprocess]),
+        tests("KernelDisksTests", ["TestSupport", "ClusterModel", "KernelDisks", "SCSI", "SharedDisks"]),
+        tests("QEMUTests", ["TestSupport", "ClusterAPI", "ClusterModel", "QEMU", "QMP", "SeededRandom", "UnixSockets", "VMProcess"]),
+        tests("SwitchoverFramesTests", ["TestSupport", "SwitchoverFrames"]),
         tests(
             "SharedDisksTests",
-            ["CISCSI", "ClusterModel", "ClusterRules", "Executors", "ISCSI", "Membership", "SCSI", "SharedDisks", "apus-diskd", subprocess]),
+            [
+                "TestSupport", "CISCSI", "ClusterModel", "ClusterRules", "Executors", "ISCSI", "Membership", "SCSI", "SharedDisks",
+                "apus-diskd",
+            ]),
         .target(
             name: "LabTesting", dependencies: ["ClusterModel", "Lab", "QMP", "TestSupport", logging], path: "Tests/LabTesting",
             swiftSettings: strict),
@@ -456,13 +459,13 @@ let package = Package(
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
             ],
             path: "Tests/BrowserTesting", exclude: ["page.js"], swiftSettings: strict),
-        tests("LabTests", ["CephProbe", "ClusterModel", "Lab", "LabTesting", subprocess]),
+        tests("LabTests", ["CephProbe", "ClusterModel", "Lab", "LabTesting"]),
         tests(
             "ValidationLabTests",
-            ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient", "NodeValidation", "SCSI", "Validation", subprocess]),
+            ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient", "NodeValidation", "SCSI", "Validation"]),
         // The fixtures of the following targets. It is a test target, because release builds cannot import Testing.
         tests("ClusterTesting", ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient"]),
-        tests("QuorumLabTests", ["ClusterStore", "ClusterTesting", "Membership", subprocess]),
+        tests("QuorumLabTests", ["ClusterStore", "ClusterTesting", "Membership"]),
         tests("FailoverLabTests", ["ClusterTesting"]),
         tests("VMLabTests", ["ClusterTesting"]),
         tests("StorageLabTests", ["ClusterTesting"]),
@@ -476,7 +479,7 @@ let package = Package(
                 logging,
             ]),
         tests(
-            "MigrationTests", ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient", "QMP", "Validation", logging, subprocess]),
+            "MigrationTests", ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient", "QMP", "Validation", logging]),
     ]
 )
 

@@ -16,7 +16,6 @@ import Testing
 struct BackupMonthTests {
     private enum Trouble { case nodeDies, serverIsFull, serverHangs }
     private static let troubles: [Int: Trouble] = [8: .nodeDies, 15: .serverIsFull, 22: .serverHangs]
-    private static let (n1, n2) = (ClusterStage.n1, ClusterStage.n2)
 
     private let folder = "/tmp/apus-month-\(UUID().uuidString.prefix(8))"
     /// Days since 1970 on which the test begins.
@@ -26,20 +25,17 @@ struct BackupMonthTests {
     func month() async throws {
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: folder) }
-        let prefix = labPrefix.own
-        try await TestLab.run(prefix: prefix) {
-            let stage = try await ClusterStage.build(prefix: prefix, nodes: 2, hasWitness: true, tools: try toolsWithClock())
+        try await ClusterStage.run(nodes: 2, hasWitness: true, tools: toolsWithClock()) { stage in
             try await stage.settle()
             try await GuestMachine.prepare(stage)
             // The weekly verification waits for the guest agent.
             let machines = [GuestMachine(stage, number: 1, guest: .linux), GuestMachine(stage, number: 2, isThin: true)]
-            for (machine, node) in zip(machines, [Self.n1, Self.n2]) {
+            for (machine, node) in zip(machines, [n1, n2]) {
                 try await machine.create(on: node)
                 _ = try await machine.client(node).startMachine(machine.name)
             }
             for machine in machines { try await machine.awaitRecords(beyond: 0) }
             try await BackupServer.with(stage.lab) { try await live(stage, machines, $0) }
-            await stage.close()
         }
     }
 
@@ -65,7 +61,7 @@ struct BackupMonthTests {
     }
 
     private func live(_ stage: ClusterStage, _ machines: [GuestMachine], _ server: BackupServer) async throws {
-        let client = try machines[0].client(Self.n2)
+        let client = try machines[0].client(n2)
         let places = [(folder + "/nightly", BackupRetention(days: 3, weeks: 3)), (BackupServer.address, BackupRetention(days: 20))]
         let plans = zip(machines, places).map { machine, place in
             var plan = BackupPlan(
@@ -117,17 +113,16 @@ struct BackupMonthTests {
         try setClock(ahead: Int(due.timeIntervalSinceNow) + 60)
         var statuses: [BackupPlanStatus] = []
         func wait(until what: String, _ isSo: (BackupPlanStatus) -> Bool) async throws {
-            let isDone = try await eventually(within: 900, every: 100) {
+            try await requireEventually(within: 900, every: 100, "Night \(night): the runs do not \(what). \(statuses)") {
                 statuses = (try? await client.call(Endpoints.backupPlans)) ?? []
                 return statuses.count == 2 && statuses.allSatisfy { $0.run.map { $0.beganAt >= due } == true && isSo($0) }
             }
-            try #require(isDone, "Night \(night): the runs do not \(what). \(statuses)")
         }
         try await wait(until: "begin") { _ in true }
         switch trouble {
         case .nodeDies:
             try await Task.sleep(for: .milliseconds(1_500))
-            try await stage.powerOff([Self.n1])
+            try await stage.powerOff([n1])
         case .serverHangs, .serverIsFull:
             for machine in machines { try await machine.awaitRecords(beyond: machine.lastRecord() + 500) }
             server.hang(false)
@@ -139,8 +134,8 @@ struct BackupMonthTests {
         }
         if trouble == .serverIsFull { try await server.fill(false) }
         if trouble == .nodeDies {
-            try await stage.powerOn([Self.n1])
-            try await machines[0].bring(to: Self.n1)
+            try await stage.powerOn([n1])
+            try await machines[0].bring(to: n1)
             try await machines[0].awaitRecords(beyond: machines[0].lastRecord())
         }
         return statuses
@@ -153,8 +148,7 @@ struct BackupMonthTests {
         let address = repository.replacing("://", with: "://\(BackupServer.login.user):\(BackupServer.login.password.exposed)@")
         let line =
             "restic -r \(address) --no-lock --no-cache dump --archive tar --tag machine=\(machine.name) latest /root | tar -xO >\(folder)/disk"
-        let result = try await stage.node(Self.n2).exec(["env", "RESTIC_PASSWORD=" + key.exposed, "bash", "-o", "pipefail", "-c", line])
-        try #require(result.isSuccess, "\(result.errors)")
+        try await stage.node(n2).check(["env", "RESTIC_PASSWORD=" + key.exposed, "bash", "-o", "pipefail", "-c", line])
         return try await stage.lab.journalReport(folder + "/disk", byteCount: GuestMachine.journalByteCount)
     }
 }

@@ -61,16 +61,13 @@ struct BackupTaskTests {
             #expect(shell.lab.nodes[0].member.processes(named: program).isEmpty, "\(command): \(program)")
         }
         try await shell.run("! grep ^restic /proc/mounts")
-        let isFreed = try await eventually(within: 30) { try await shell.client.disks().compactMap(\.freeByteCount) == free }
-        #expect(isFreed, "\(command)")
+        try await expectEventually(within: 30, "\(command)") { try await shell.client.disks().compactMap(\.freeByteCount) == free }
     }
 
     private func running(_ shell: ShellLab, where matches: (ClusterTask) throws -> Bool) async throws -> UUID {
         let client = shell.client
-        var id: UUID?
-        _ = try await eventually(within: 90, every: 50) {
-            id = try await client.tasks().first { try $0.kind == .change && $0.outcome == nil && matches($0) }?.id
-            return id != nil
+        let id = try await waitForValue(within: 90, every: 50) {
+            try await client.tasks().first { try $0.kind == .change && $0.outcome == nil && matches($0) }?.id
         }
         return try #require(id)
     }

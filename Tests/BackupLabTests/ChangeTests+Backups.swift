@@ -10,56 +10,47 @@ import Testing
 
 /// Goal: what a plan calls a backup is one: the guest's journal is whole in it, whichever node made it, and nothing else of the machine is touched.
 extension ChangeTests {
-    private static let (n1, n2) = (ClusterStage.n1, ClusterStage.n2)
     private static let nightly = BackupPlanName(unchecked: "nightly")
 
     /// In a folder that both nodes have, as a share would be. The plan is due in twelve hours, so it runs when it is told to.
     private func withPlan(
         _ client: NodeClient, for machines: [VMName], isAtServer: Bool = false, _ body: (String) async throws -> Void
     ) async throws {
-        let folder = "/tmp/apus-backups-\(UUID().uuidString.prefix(8))"
+        let folder = TemporaryPath("backups", in: "/tmp")
         var plan = BackupPlan(
-            name: Self.nightly, repository: isAtServer ? BackupServer.address : folder, machines: machines,
+            name: Self.nightly, repository: isAtServer ? BackupServer.address : folder.path, machines: machines,
             minute: (Int(Date().timeIntervalSince1970) / 60 + 720) % BackupPlan.minutesOfDay, timeZone: "UTC",
             keep: BackupRetention(days: 1))
         plan.isVerified = false
-        func end() async {
+        try await withCleanup {
+            try await client.call(
+                Endpoints.setBackupPlan, body: SetBackupPlanRequest(plan: plan, login: isAtServer ? BackupServer.login : nil))
+            try await body(folder.path)
+        } cleanup: {
             _ = try? await client.call(Endpoints.removeBackupPlan, Self.nightly)
             _ = try? await client.call(Endpoints.removeRepository, body: RemoveRepositoryRequest(location: plan.repository))
-            try? FileManager.default.removeItem(atPath: folder)
             // Other tests count what was deleted.
             for deleted in (try? await client.call(Endpoints.deletedMachines)) ?? [] {
                 _ = try? await client.call(Endpoints.discardMachine, deleted.definition.id)
             }
         }
-        do {
-            try await client.call(
-                Endpoints.setBackupPlan, body: SetBackupPlanRequest(plan: plan, login: isAtServer ? BackupServer.login : nil))
-            try await body(folder)
-        } catch {
-            await end()
-            throw error
-        }
-        await end()
     }
 
     private func awaitEnd(of run: String, _ client: NodeClient, within seconds: Double = 150) async throws -> BackupPlanStatus {
         var last: BackupPlanStatus?
-        let hasEnded = try await eventually(within: seconds, every: 200) {
+        try await requireEventually(within: seconds, every: 200, "\(run) does not end: \(last.debugDescription)") {
             last = try? await client.call(Endpoints.backupPlans).first { $0.plan.name == Self.nightly }
             return last?.run?.endedAt != nil
         }
-        try #require(hasEnded, "\(run) does not end: \(last.debugDescription)")
         return try #require(last)
     }
 
     @Test("a plan backs up what runs, and what is off on a thin disk; both come back with their journals whole", .timeLimit(.minutes(6)))
     func plans() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: Self.n1)
-        let client = try machine.client(Self.n2)
+        let machine = try await MachinesTrait.machine(on: n1)
+        let client = try machine.client(n2)
         let thin = GuestMachine(machine.stage, number: 7, isThin: true)
-        try await thin.create(on: Self.n2)
+        try await thin.create(on: n2)
         _ = try await client.startMachine(thin.name)
         try await thin.awaitRecords(beyond: 0)
         _ = try await client.stopMachine(thin.name, force: true)
@@ -75,11 +66,11 @@ extension ChangeTests {
             #expect(try await client.machine(machine.name).backedUpAt != nil)
             let size = try Self.size(of: folder)
             #expect(first.configurationBackedUpAt != nil && first.machines.allSatisfy { $0.unfrozen == nil }, "\(first)")
-            let said = try String(contentsOfFile: machine.folder(on: Self.n1) + "/serial.log", encoding: .utf8)
+            let said = try String(contentsOfFile: machine.folder(on: n1) + "/serial.log", encoding: .utf8)
             #expect(said.contains("FROZEN") && said.contains("THAWED"))
-            let whole = try Self.readMiB(of: machine, on: Self.n1).last
-            try await machine.bring(to: Self.n2)
-            let process = try machine.processes(on: Self.n2)
+            let whole = try Self.readMiB(of: machine, on: n1).last
+            try await machine.bring(to: n2)
+            let process = try machine.processes(on: n2)
             let between = try await machine.journal().last
             try await client.call(Endpoints.runBackupPlan, Self.nightly)
             let second = try await awaitEnd(of: "The second run", client)
@@ -87,9 +78,9 @@ extension ChangeTests {
             // The guest has written some megabytes, and the one that is off nothing.
             #expect(try Self.size(of: folder) < size + 12 << 20)
             // Of one that runs, only what it has written since is looked at, also on another node.
-            let read = try Self.readMiB(of: machine, on: Self.n2).last
+            let read = try Self.readMiB(of: machine, on: n2).last
             #expect(whole == 64 && read.map { (1...16).contains($0) } == true, "\(whole.debugDescription), \(read.debugDescription)")
-            #expect(try machine.processes(on: Self.n2) == process)
+            #expect(try machine.processes(on: n2) == process)
             // Backups of the last 24 hours are kept although the plan keeps one a day.
             let kept = try await client.call(Endpoints.keptBackups, machine.name)
             #expect(kept.count == 2 && kept.first?.machine == machine.name, "\(kept)")
@@ -117,8 +108,7 @@ extension ChangeTests {
             try await thin.awaitRecords(beyond: last)
             try await thin.delete()
         }
-        let journal = try await machine.journal()
-        #expect(journal.good, "\(journal)")
+        try await machine.checkJournal()
         // A key for as long as there is the cluster, and no plan that anybody would miss.
         #expect(try await !client.call(Endpoints.backupKey).key.exposed.isEmpty)
         #expect(try await client.call(Endpoints.backupPlans).isEmpty)
@@ -131,7 +121,7 @@ extension ChangeTests {
         #expect(report.answeredBy == "port 7" && report.screen?.starts(with: [0x89] + "PNG".utf8) == true, "\(report)")
         #expect(try await client.call(Endpoints.lastVerification, machine.name).seconds == report.seconds)
         #expect(try await client.call(Endpoints.backupPlans).first?.machines.first?.verifiedAt != nil)
-        #expect(try !FileManager.default.fileExists(atPath: machine.stage.node(Self.n2).runtimeFolder + "/machines/.verified"))
+        #expect(try !FileManager.default.fileExists(atPath: machine.stage.node(n2).runtimeFolder + "/machines/.verified"))
     }
 
     @Test(
@@ -139,17 +129,15 @@ extension ChangeTests {
         .timeLimit(.minutes(9)))
     func runsAtOnce() async throws {
         let stage = try MachinesTrait.get().stage
-        try await MachinesTrait.get().bring(to: Self.n1)
+        try await MachinesTrait.get().bring(to: n1)
         let machine = GuestMachine(stage, number: 7)
-        let client = try machine.client(Self.n1).waiting(.seconds(120))
+        let client = try machine.client(n1).waiting(.seconds(120))
         // More than the server gives while the guest boots.
-        let folder = "/tmp/apus-restored-\(UUID().uuidString.prefix(8))"
-        let data = folder + "/data"
-        defer { try? FileManager.default.removeItem(atPath: folder) }
+        let folder = TemporaryPath("restored", in: "/tmp")
+        let data = folder.path + "/data"
         try await run("mkdir -p \(folder); head -c 256M /dev/urandom >\(data)", on: stage)
-        let definition = VMDefinition(
-            name: machine.name, id: UUID(), memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
-            disks: [VMDisk(name: "root", byteCount: 64 << 20), VMDisk(name: "data", byteCount: 300 << 20)], interfaces: [])
+        let definition = VMDefinition.sample(
+            machine.name, memoryMiB: 256, disks: [VMDisk(name: "root", byteCount: 64 << 20), VMDisk(name: "data", byteCount: 300 << 20)])
         _ = try await client.createMachine(
             CreateMachineRequest(definition: definition, images: ["root": GuestMachine.image, "data": data]))
 
@@ -159,32 +147,31 @@ extension ChangeTests {
                 #expect(try await awaitEnd(of: "The run", client).run?.doneCount == 1)
                 try await machine.delete()
                 try await server.limit(to: "2M")
-                let started = try await machine.client(Self.n2).call(
+                let started = try await machine.client(n2).call(
                     Endpoints.restoreBackup, body: RestoreBackupRequest(machine: machine.name, start: true))
-                #expect(started.state == .running && started.owner == Self.n2 && started.machine.origin != nil, "\(started)")
+                #expect(started.state == .running && started.owner == n2 && started.machine.origin != nil, "\(started)")
                 try await machine.awaitRecords(beyond: 0)
-                let refusal = await #expect(throws: APIError.self) { try await machine.start(to: Self.n1) }
+                let refusal = await #expect(throws: APIError.self) { try await machine.start(to: n1) }
                 #expect(refusal?.message.contains("fully restored from the backup") == true)
 
-                try stage.signal(Self.n2, SIGKILL, "apusd")
-                try await stage.node(Self.n2).waitForService()
+                try stage.signal(n2, SIGKILL, "apusd")
+                try await stage.node(n2).waitForService()
                 try await machine.awaitRecords(beyond: machine.lastRecord() + 25)
                 let status = try await client.machine(machine.name)
                 try #require(status.processID == started.processID && status.machine.origin != nil, "\(status)")
                 let written = machine.lastRecord()
-                try await stage.powerOff([Self.n2])
+                try await stage.powerOff([n2])
                 try await server.limit(to: "off")
-                let isWhole = try await eventually(within: 150, every: 500) {
-                    await machine.seen(from: Self.n1).map { $0.state == .running && $0.machine.origin == nil } == true
+                try await machine.waitUntil(within: 150, every: 500) {
+                    await machine.seen(from: n1).map { $0.state == .running && $0.machine.origin == nil } == true
                 }
-                if !isWhole { throw MissedDeadline(await machine.story()) }
                 server.hang(true)
                 try await machine.awaitRecords(beyond: written)
-                try await stage.powerOn([Self.n2])
+                try await stage.powerOn([n2])
                 try await machine.makeWhole()
 
                 _ = try await client.stopMachine(machine.name, force: true)
-                let files = try await client.call(Endpoints.backUpMachine, machine.name, body: BackupRequest(folder: folder)).images
+                let files = try await client.call(Endpoints.backUpMachine, machine.name, body: BackupRequest(folder: folder.path)).images
                 try await run("truncate -s 300M \(data); cmp \(data) \(files["data"] ?? "")", on: stage)
                 let journal = try await stage.lab.journalReport(#require(files["root"]), byteCount: GuestMachine.journalByteCount)
                 #expect(journal.good && journal.boots == 2 && journal.last > written, "\(journal)")
@@ -199,10 +186,9 @@ extension ChangeTests {
         // No other test of the suite uses this name. An old serial log would make the guest appear to have booted.
         let machine = GuestMachine(stage, number: 9, guest: .linux)
         try await machine.makeWhole()
-        let client = try machine.client(Self.n1).waiting(.seconds(120))
-        let folder = "/tmp/apus-discarded-\(UUID().uuidString.prefix(8))"
-        let data = folder + "/data"
-        defer { try? FileManager.default.removeItem(atPath: folder) }
+        let client = try machine.client(n1).waiting(.seconds(120))
+        let folder = TemporaryPath("discarded", in: "/tmp")
+        let data = folder.path + "/data"
         try await run("mkdir -p \(folder); { printf DATA; cat /dev/urandom; } | head -c 256M >\(data)", on: stage)
         let definition = VMDefinition(
             name: machine.name, id: machine.id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
@@ -218,43 +204,38 @@ extension ChangeTests {
             try await withPlan(client, for: [machine.name], isAtServer: true) { _ in
                 try await server.limit(to: "1M")
                 try await client.call(Endpoints.runBackupPlan, Self.nightly)
-                let isCopying = try await eventually(within: 60, every: 200) {
+                try await requireEventually(within: 60, every: 200) {
                     try await client.machine(machine.name).note?.contains(/[1-9]\d?%/) == true
                 }
-                try #require(isCopying)
-                #expect(try await machine.run(discard, on: Self.n1) == "DATA", "A backup ignores discards.")
+                #expect(try await machine.run(discard, on: n1) == "DATA", "A backup ignores discards.")
                 try await server.limit(to: "off")
                 let status = try await awaitEnd(of: "The run", client)
                 #expect(status.run?.doneCount == 1 && status.machines.first?.unfrozen?.contains("backupFreeze=no") == true, "\(status)")
-                #expect(try !String(contentsOfFile: machine.folder(on: Self.n1) + "/serial.log", encoding: .utf8).contains("FROZEN"))
-                #expect(try await machine.run(discard, on: Self.n1) == "0000", "Discards work again after the backup.")
+                #expect(try !String(contentsOfFile: machine.folder(on: n1) + "/serial.log", encoding: .utf8).contains("FROZEN"))
+                #expect(try await machine.run(discard, on: n1) == "0000", "Discards work again after the backup.")
 
                 try await machine.delete()
                 try await client.call(Endpoints.restoreBackup, body: RestoreBackupRequest(machine: machine.name))
-                let files = try await client.call(Endpoints.backUpMachine, machine.name, body: BackupRequest(folder: folder)).images
+                let files = try await client.call(Endpoints.backUpMachine, machine.name, body: BackupRequest(folder: folder.path)).images
                 try await run("cmp \(data) \(try #require(files["data"]))", on: stage)
                 try await machine.delete()
             }
         }
     }
 
-    private func run(_ line: String, on stage: ClusterStage) async throws {
-        let result = try await stage.node(Self.n1).exec(["sh", "-ec", line])
-        try #require(result.isSuccess, "\(line): \(result.output) \(result.errors)")
-    }
+    private func run(_ line: String, on stage: ClusterStage) async throws { try await stage.node(n1).check(["sh", "-ec", line]) }
 
     @Test("the node that leads and has the machine dies in the middle: the run goes on at the other one", .timeLimit(.minutes(5)))
     func runGoesOn() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: Self.n1)
-        let client = try machine.client(Self.n2)
+        let machine = try await MachinesTrait.machine(on: n1)
+        let client = try machine.client(n2)
         try await withPlan(client, for: [machine.name]) { folder in
             try await client.call(Endpoints.runBackupPlan, Self.nightly)
             try await Task.sleep(for: .milliseconds(700))
-            try await machine.stage.powerOff([Self.n1])
+            try await machine.stage.powerOff([n1])
             let status = try await awaitEnd(of: "The run", client, within: 200)
             #expect(status.run?.doneCount == 1 && status.machines.allSatisfy { $0.backedUpAt != nil && !$0.isLate }, "\(status)")
-            try await machine.stage.powerOn([Self.n1])
+            try await machine.stage.powerOn([n1])
             try await machine.makeWhole()
             let copy = GuestMachine(machine.stage, number: 8)
             try await client.call(Endpoints.restoreBackup, body: RestoreBackupRequest(machine: machine.name, name: copy.name))

@@ -11,8 +11,7 @@ import Testing
 extension ChangeTests {
     @Test("vm set applies all of its settings or none", .timeLimit(.minutes(3)))
     func allOrNothing() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: ClusterStage.n1)
+        let machine = try await MachinesTrait.machine(on: n1)
         let client = try machine.client(ClusterStage.n1)
         func set(_ settings: String...) async throws { _ = try await machine.stage.lab.apus(["vm", "set", "\(machine.name)"] + settings) }
         let before = try await client.machine(machine.name)
@@ -33,8 +32,7 @@ extension ChangeTests {
 
     @Test("An adapter that replaces another in one request is connected, also after a rollback", .timeLimit(.minutes(3)))
     func replacedAdapter() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: ClusterStage.n1)
+        let machine = try await MachinesTrait.machine(on: n1)
         let lab = machine.stage.lab
         func set(_ settings: String...) async throws { _ = try await lab.apus(["vm", "set", "\(machine.name)"] + settings) }
         // A tap has a carrier while QEMU has it open.

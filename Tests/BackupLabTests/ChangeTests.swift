@@ -15,9 +15,6 @@ import Testing
 /// disk is lost by a change.
 @Suite(.serialized, MachinesTrait(guest: .linux), .enabled(if: geteuid() == 0, "The lab needs root."))
 struct ChangeTests {
-    private let n1 = ClusterStage.n1
-    private let n2 = ClusterStage.n2
-
     /// Changes a machine as `apus vm set` does.
     private func change(
         _ machine: GuestMachine, named name: VMName? = nil, _ change: (inout VMDefinition) -> Void
@@ -35,8 +32,7 @@ struct ChangeTests {
         "disks come, grow and go while it runs, memory waits; it moves with all of that, and is so after a cold start",
         .timeLimit(.minutes(5)))
     func whileItRuns() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: n1)
+        let machine = try await MachinesTrait.machine(on: n1)
         let processes = try machine.processes(on: n1)
         let changed = try await change(machine) {
             $0.memoryMiB = 320
@@ -49,14 +45,12 @@ struct ChangeTests {
         #expect(try machine.processes(on: n1) == processes)
 
         // QEMU refuses what was built otherwise.
-        let record = try await machine.record(of: machine.start(to: n2), on: n1)
-        #expect(record.outcome == .completed, "\(record.message)")
+        try await machine.migrate(to: n2)
         _ = try await machine.settle()
 
         let without = try await change(machine) { $0.disks.removeAll { $0.name == "data" } }
         #expect(without.machine.detached?.map(\.name) == ["data"] && without.machine.extents["data"] != nil)
-        let back = try await machine.record(of: machine.start(to: n1), on: n2)
-        #expect(back.outcome == .completed, "\(back.message)")
+        try await machine.migrate(to: n1)
         _ = try await machine.settle()
 
         _ = try await machine.client(n1).stopMachine(machine.name, force: true)
@@ -67,8 +61,7 @@ struct ChangeTests {
         #expect(String(decoding: words, as: UTF8.self).contains("size=\((320 << 10) - 64)K"))
         let before = try await machine.journal().last
         try await machine.awaitJournal(beyond: before)
-        let journal = try await machine.journal()
-        #expect(journal.good, "\(journal)")
+        try await machine.checkJournal()
     }
 
     @Test("two who change it at the same time: the second is told", .timeLimit(.minutes(2)))
@@ -138,8 +131,7 @@ struct ChangeTests {
 
     @Test("copies of a machine that runs, another machine and files: each begins where the guest was", .timeLimit(.minutes(4)))
     func copiesOfRunning() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: n1)
+        let machine = try await MachinesTrait.machine(on: n1)
         let client = try machine.client(n2)
         let copy = GuestMachine(machine.stage, number: 8)
         var definition = try await client.machine(machine.name).machine.definition
@@ -168,8 +160,7 @@ struct ChangeTests {
         _ = try await client.startMachine(copy.name)
         try await copy.awaitJournal(beyond: restored.last)
         try await copy.delete()
-        let journal = try await machine.journal()
-        #expect(journal.good, "\(journal)")
+        try await machine.checkJournal()
     }
 
     @Test("a CD-ROM is changed while it runs; its image cannot go meanwhile, and is what was brought", .timeLimit(.minutes(5)))
@@ -197,14 +188,12 @@ struct ChangeTests {
 
         let changed = try await change(machine) { $0.cdroms = [CDROMDrive(image: names[1]), CDROMDrive(image: names[0])] }
         #expect(changed.planned == nil && changed.machine.definition.cdroms?.map(\.image) == [names[1], names[0]])
-        let record = try await machine.record(of: machine.start(to: n2), on: n1)
-        #expect(record.outcome == .completed, "\(record.message)")
+        try await machine.migrate(to: n2)
         _ = try await machine.settle()
         _ = try await change(machine) { $0.cdroms = [CDROMDrive(image: nil), CDROMDrive(image: nil)] }
         for name in names { try await client.call(Endpoints.removeImage, name) }
         #expect(try await client.images().isEmpty)
-        let journal = try await machine.journal()
-        #expect(journal.good, "\(journal)")
+        try await machine.checkJournal()
         try await machine.delete()
     }
 }

@@ -50,10 +50,7 @@ struct ChangeTrackingTests {
 
     @Test("Backups stay incremental after a cancellation and a shutdown, but not after untracked writes", .timeLimit(.minutes(10)))
     func backups() async throws {
-        let folder = "/tmp/apus-tracking-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await ShellLab.with(in: folder) { shell in
+        try await ShellLab.with { shell in
             let guest = try await startGuest(in: shell)
             func writeBothDisks() async throws { for _ in 0..<3 { try await guest.nextLine() } }
             try await shell.run("apus backup add nightly db --to nas --no-verify --at $(date -d '12 hours' +%H:%M)")
@@ -102,10 +99,9 @@ struct ChangeTrackingTests {
             let (hq, shell) = (sites.hq, ShellLab(lab: sites.hq.lab, folder: "/var/lib/apus"))
             let guest = try await startGuest(in: shell)
             try await hq.apus("replica add db --to dr --every 1h --bandwidth 2Mbit")
-            let isCopying = try await eventually(within: 120, every: 500) {
+            try await requireEventually(within: 120, every: 500) {
                 try await hq.client().call(Endpoints.replicas).first?.progress?.sentBytes ?? 0 > 0
             }
-            try #require(isCopying)
             let target = try #require(hq.lab.san.processes(named: "tgtd").first)
             do {
                 try #require(kill(target, SIGSTOP) == 0)
@@ -120,8 +116,7 @@ struct ChangeTrackingTests {
                 }
             }
             try await guest.nextLine()
-            let isReplicated = try await eventually(within: 120, every: 500) { try await hq.attempt("replica sync db").isSuccess }
-            #expect(isReplicated)
+            try await expectEventually(within: 120, every: 500) { try await hq.attempt("replica sync db").isSuccess }
         }
     }
 
@@ -135,8 +130,6 @@ struct ChangeTrackingTests {
             while (<$monitor>) { if (/"return": "/) { print; exit } }
             exit 1
             """
-        let result = try await shell.lab.nodes[0].exec(["perl", "-MIO::Socket::UNIX", "-e", script])
-        try #require(result.isSuccess, "QEMU did not respond to \(command): \(result.errors)")
-        return result.output
+        return try await shell.lab.nodes[0].check(["perl", "-MIO::Socket::UNIX", "-e", script])
     }
 }

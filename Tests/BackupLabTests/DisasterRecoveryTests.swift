@@ -65,17 +65,15 @@ struct DisasterRecoveryTests {
     private func cutPowerDuringRecovery(in shell: ShellLab) async throws {
         let client = shell.client
         try await client.call(Endpoints.recoverCluster, body: RecoverClusterRequest(location: "/run/nas"))
-        let isHalfDone = try await eventually(within: 90, every: 20) {
+        try await requireEventually(within: 90, every: 20, "The second VM was never seen incomplete.") {
             try await client.machines().contains { $0.machine.name.rawValue == "web" && $0.machine.isIncomplete == true }
         }
-        try #require(isHalfDone, "The second VM was never seen incomplete.")
         for node in shell.lab.nodes { try await node.powerOff() }
         for node in shell.lab.nodes { try await node.powerOn() }
-        let hasQuorum = try await eventually(within: 90, every: 500) {
+        try await requireEventually(within: 90, every: 500) {
             try await shell.lab.nodes[1].exec(try shell.words("apus backup repository add /nonexistent")).errors.contains(
                 "no restic repository")
         }
-        try #require(hasQuorum)
     }
 
     @Test("mistakes and damage lose no backup and restore no wrong disk", .timeLimit(.minutes(8)))

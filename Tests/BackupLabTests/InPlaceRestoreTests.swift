@@ -11,14 +11,11 @@ import Testing
 /// Goal: an in-place restore keeps the VM's identity and its replaced disks, and a failed one leaves the VM running.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct InPlaceRestoreTests {
-    private let folder = "/tmp/apus-in-place-\(UUID().uuidString.prefix(8))"
     private let web = VMName(unchecked: "web")
 
     @Test("a VM is backed up with its plan and restored in place", .timeLimit(.minutes(8)))
     func rollback() async throws {
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await ShellLab.with(in: folder) { shell in
+        try await ShellLab.with { shell in
             let client = shell.client
             func backUp() async throws -> String {
                 try await shell.run("apus vm backup web", on: 1)

@@ -19,11 +19,7 @@ struct RestoreTests {
 
     @Test("Refused while the old cluster lives; then its machine goes on at other nodes with all that it had", .timeLimit(.minutes(10)))
     func burnt() async throws {
-        let prefix = labPrefix.own
-        try await TestLab.run(prefix: prefix) {
-            let description = try LabDescription(prefix: prefix, nodeCount: 4, owner: getpid())
-            try await tell(try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up())
-        }
+        try await TestLab.run(prefix: labPrefix.own, nodes: 4) { try await tell($0) }
     }
 
     private func tell(_ lab: Lab) async throws {
@@ -36,8 +32,7 @@ struct RestoreTests {
         let id = UUID()
         _ = try await client.createMachine(CreateMachineRequest(definition: Self.definition(Self.web, id), image: GuestMachine.image))
         _ = try await client.startMachine(Self.web)
-        let writes = try await eventually(within: 120, every: 500) { try await journal(client, id, lab).records > 0 }
-        try #require(writes, "Its guest does not write.")
+        try await requireEventually(within: 120, every: 500, "Its guest does not write.") { try await journal(client, id, lab).records > 0 }
         let user = UserName(unchecked: "anna")
         try await client.call(Endpoints.setUser, user, body: UserRequest(role: .administrator, password: Secret("correct horse")))
 
@@ -71,9 +66,8 @@ struct RestoreTests {
         #expect(try await other.call(Endpoints.users).map(\.name) == [user])
 
         let order = RestoreClusterRequest(backup: backup, formerNodesAreOff: true, start: true)
-        let started = try await follow(try await other.call(Endpoints.restoreCluster, body: order), other)
-        let goesOn = try await eventually(within: 120, every: 500) { try await journal(other, id, lab).last > before.last }
-        #expect(goesOn, "\(started)")
+        let started = try await other.waiting(.seconds(180)).complete(other.call(Endpoints.restoreCluster, body: order))
+        try await expectEventually(within: 120, every: 500, "\(started)") { try await journal(other, id, lab).last > before.last }
         let after = try await journal(other, id, lab)
         #expect(after.good, "\(after)")
         let volumes = try await other.disks().first { $0.content.label == "csv1" }
@@ -81,9 +75,7 @@ struct RestoreTests {
     }
 
     private static func definition(_ name: VMName, _ id: UUID) -> VMDefinition {
-        VMDefinition(
-            name: name, id: id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
-            disks: [VMDisk(name: "root", byteCount: 64 << 20)], interfaces: [])
+        VMDefinition.sample(name, id: id, memoryMiB: 256, disks: [VMDisk(name: "root", byteCount: 64 << 20)])
     }
 
     private func create(_ nodes: [LabNode], from backup: String) async throws -> String {
@@ -95,16 +87,7 @@ struct RestoreTests {
         let request = CreateClusterRequest(
             name: ClusterName(unchecked: "phoenix"), nodes: nodes.map(\.name), tokens: tokens, force: true, validation: .skipped,
             restore: RestoreClusterRequest(backup: backup, formerNodesAreOff: true))
-        return try await follow(try await client.call(Endpoints.createCluster, body: request), client)
-    }
-
-    private func follow(_ change: ClusterChange, _ client: NodeClient) async throws -> String {
-        for try await step in try await client.waiting(.seconds(180)).follow(Endpoints.followChange, change.id) {
-            guard let outcome = step.outcome else { continue }
-            guard outcome == .done else { throw APIError(.failed, step.message ?? "no reason") }
-            return step.message ?? ""
-        }
-        throw Unexpected("The node stopped telling.")
+        return try await client.waiting(.seconds(180)).complete(client.call(Endpoints.createCluster, body: request))
     }
 
     /// Reads the guest's journal on the SAN at one moment.

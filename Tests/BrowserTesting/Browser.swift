@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import TestSupport
 
@@ -164,11 +165,8 @@ public struct Browser: Sendable {
     }
 
     private func eventually(within limit: Duration = patience, _ isSo: () async throws -> Bool) async throws -> Bool {
-        let end = ContinuousClock.now + limit
-        while ContinuousClock.now < end {
-            if try await isSo() { return true }
-            try await Task.sleep(for: Self.pause)
-        }
-        return false
+        let isMet = try await poll(within: limit, every: Self.pause, until: isSo)
+        try Task.checkCancellation()
+        return isMet
     }
 }

@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Subprocess
+import TestSupport
 
 /// Chromium, driven by chromedriver. Both end with the test that needs them.
 public enum Chromium {
@@ -16,10 +17,8 @@ public enum Chromium {
     public static func run<Result: Sendable>(
         by words: [String] = ["env"], trusting keys: [String] = [], seconds: Int, _ body: @Sendable (Browser) async throws -> Result
     ) async throws -> Result {
-        let folder = FileManager.default.temporaryDirectory.path + "/apus-browser-" + UUID().uuidString
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        let program = try program(by: words, in: folder)
+        let folder = try TemporaryPath.directory("browser")
+        let program = try program(by: words, in: folder.path)
 
         var options = PlatformOptions()
         options.teardownSequence = [.send(signal: .terminate, allowedDurationToNextStep: .seconds(5))]
@@ -27,7 +26,7 @@ public enum Chromium {
         // Chromium ends with chromedriver, when the pipe to it closes.
         return try await Subprocess.run(
             .name("timeout"), arguments: ["--kill-after=5", String(seconds), "chromedriver", "--port=0"],
-            environment: .inherit.updating(["TMPDIR": folder]), platformOptions: options,
+            environment: .inherit.updating(["TMPDIR": folder.path]), platformOptions: options,
             input: .none, output: .sequence, error: .discarded
         ) { execution in
             guard let port = try await port(in: execution.standardOutput.strings()) else {

@@ -1,6 +1,7 @@
 import Ceph
 import ClusterModel
 import EmulatedDisks
+import Executors
 import Foundation
 import ReservationRules
 import SCSI
@@ -107,11 +108,9 @@ struct CephProbe {
 
     private func request(_ name: String, after delay: Duration = .zero) async throws {
         try await Task.sleep(for: delay)
-        let (path, deadline) = (directory + "/" + name, ContinuousClock.now + .seconds(60))
+        let path = directory + "/" + name
         try Data().write(to: URL(filePath: path))
-        while FileManager.default.fileExists(atPath: path) {
-            guard ContinuousClock.now < deadline else { throw ProbeFailure(description: "the test did not handle the request \(name)") }
-            try await Task.sleep(for: .milliseconds(10))
-        }
+        let timeout = ProbeFailure(description: "the test did not handle the request \(name)")
+        try await poll(within: .seconds(60), every: .milliseconds(10), else: timeout) { !FileManager.default.fileExists(atPath: path) }
     }
 }

@@ -1,7 +1,7 @@
 import CloudInitSeed
 import ClusterModel
 import Foundation
-import Subprocess
+import TestSupport
 import Testing
 
 @Suite("The seed of a cloud image")
@@ -28,13 +28,9 @@ struct CloudInitSeedTests {
 
     /// Runs a command with the image as its last word.
     private static func read(_ image: [UInt8], _ command: String) async throws -> String {
-        let path = FileManager.default.temporaryDirectory.path + "/apus-seed-\(UUID()).iso"
-        try Data(image).write(to: URL(fileURLWithPath: path))
-        defer { try? FileManager.default.removeItem(atPath: path) }
-        let result = try await Subprocess.run(
-            .name("sh"), arguments: ["-c", command + " \"$0\"", path], output: .string(limit: 1 << 20), error: .string(limit: 4_096))
-        try #require(result.terminationStatus.isSuccess, "\(command): \(result.standardError)")
-        return result.standardOutput
+        let path = TemporaryPath("seed.iso")
+        try Data(image).write(to: URL(fileURLWithPath: path.path))
+        return try await checkProgram(["sh", "-c", command + " \"$0\"", path.path])
     }
 
     @Test("Other people's programs find the label, the names and every byte", arguments: [1, 2_047, 2_048, 2_049, 24_000])

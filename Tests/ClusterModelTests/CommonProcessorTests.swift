@@ -1,14 +1,14 @@
 import ClusterModel
+import TestSupport
 import Testing
 
 /// Goal: whatever a machine gets as the best processor, every node has all of it.
 @Suite("The processor that all nodes have")
 struct CommonProcessorTests {
     private static func node(_ level: ProcessorLevel?, _ more: [String] = [], _ acceleration: Acceleration = .kvm) -> NodeFacts {
-        NodeFacts(
-            node: NodeName(unchecked: "n1"), apusVersion: "0", qemuVersion: "7.2.0", acceleration: acceleration, accelerationEvidence: "",
-            machineTypes: [], cpuModels: [], memoryTotalMiB: 0, memoryAvailableMiB: 0, bridges: [], disks: [], machinesRunning: 0,
-            acceptsPostCopy: true, cpuFeatures: level.map { $0.features + more })
+        NodeFacts.sample(
+            "n1", qemuVersion: "7.2.0", acceleration: acceleration, machineTypes: [], cpuModels: [], totalMiB: 0, freeMiB: 0,
+            cpuFeatures: level.map { $0.features + more })
     }
 
     @Test("It is the least of their levels, with what all have besides")

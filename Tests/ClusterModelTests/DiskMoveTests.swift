@@ -1,5 +1,6 @@
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 @Suite("Disks that are moved to another volume")
@@ -10,9 +11,8 @@ struct DiskMoveTests {
 
     @Test("Until it is done a disk is where it was, with all of its room; afterwards that goes back")
     func completing() throws {
-        let definition = VMDefinition(
-            name: try VMName("web"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
-            disks: [VMDisk(name: "root", byteCount: 64 << 20), VMDisk(name: "data", byteCount: 128 << 20)], interfaces: [])
+        let definition = VMDefinition.sample(
+            "web", disks: [VMDisk(name: "root", byteCount: 64 << 20), VMDisk(name: "data", byteCount: 128 << 20)])
         var machine = VirtualMachine(
             definition: definition, extents: ["root": extent("old", 1), "data": extent("old", 100)],
             moreExtents: ["data": [extent("old", 300)]], firmwareVariables: nil,

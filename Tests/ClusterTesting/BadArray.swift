@@ -24,7 +24,6 @@ final class BadArray: Sendable {
     /// - Parameter order: As `apus-lab-client relay --help` has it.
     func order(_ order: String) async throws {
         let lab = try #require(self.lab.withLock { $0 })
-        let result = try await lab.san.exec([lab.tools.client, "order", Self.socket] + order.split(separator: " ").map(String.init))
-        try #require(result.isSuccess, "\(result)")
+        try await lab.san.check([lab.tools.client, "order", Self.socket] + order.split(separator: " ").map(String.init))
     }
 }

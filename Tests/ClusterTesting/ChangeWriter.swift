@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import NodeClient
 import Synchronization
 import Testing
@@ -30,10 +31,8 @@ final class ChangeWriter: Sendable {
 
     /// Waits for the first change that is acknowledged: a story that begins with a power cut would else be over before there was one.
     func begun() async throws {
-        let end = ContinuousClock.now + .seconds(ClusterStage.patience)
-        while book.withLock({ $0.acknowledged.isEmpty }) {
-            try #require(ContinuousClock.now < end, "no change was accepted by a whole cluster")
-            try await Task.sleep(for: .milliseconds(20))
+        try await requireEventually(within: ClusterStage.patience, every: 20, "no change was accepted by a whole cluster") {
+            book.withLock { !$0.acknowledged.isEmpty }
         }
     }
 
@@ -46,7 +45,7 @@ final class ChangeWriter: Sendable {
     private func write() async {
         var turn = 0
         var lastRead: [NodeName: UInt64] = [:]
-        while !Task.isCancelled {
+        for await _ in ticks(every: .milliseconds(150), startsNow: true) {
             let node = stage.nodes[turn % stage.nodes.count]
             turn += 1
             let number = Self.numbers.withLock { number in
@@ -62,8 +61,6 @@ final class ChangeWriter: Sendable {
             } catch {
                 // Refused, or nobody knows: no promise was made.
             }
-            // Ends early when cancelled, which the loop's condition sees.
-            try? await Task.sleep(for: .milliseconds(150))
         }
     }
 

@@ -22,12 +22,10 @@ extension ClusterStage {
     func event(
         at node: NodeName, after: UInt64, _ what: String, _ isSo: (ClusterEvent) -> Bool
     ) async throws -> ClusterEvent {
-        let end = ContinuousClock.now + .seconds(Self.patience)
-        while ContinuousClock.now < end {
-            if let found = try? await client(of: node).events(after: after).last(where: isSo) { return found }
-            try await Task.sleep(for: .milliseconds(100))
+        let event = try await waitForValue(within: Self.patience, every: 100) {
+            try? await client(of: node).events(after: after).last(where: isSo)
         }
-        return try #require(nil as ClusterEvent?, "\(node) did not tell \(what) within \(Self.patience) s")
+        return try #require(event, "\(node) did not tell \(what) within \(Self.patience) s")
     }
     /// The last event that a node knows.
     func lastEvent(at node: NodeName) async throws -> UInt64 { try await client(of: node).events(after: 0).last?.id ?? 0 }
@@ -42,11 +40,6 @@ extension ClusterStage {
 
     /// Waits for the end of a change.
     func follow(_ change: ClusterChange, at node: NodeName) async throws {
-        for try await step in try await client(of: node).waiting(.seconds(120)).follow(Endpoints.followChange, change.id) {
-            guard let outcome = step.outcome else { continue }
-            guard outcome == .done else { throw APIError(.failed, step.message ?? "no reason") }
-            return
-        }
-        throw APIError(.unreachable, "The node service stopped telling about the change.")
+        try await client(of: node).waiting(.seconds(120)).complete(change)
     }
 }

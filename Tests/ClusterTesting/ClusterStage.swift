@@ -1,14 +1,16 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Lab
-import LabTesting
+// The tests of other targets use what the fixtures inherit from this module.
+@_exported import LabTesting
 import NodeClient
 import Synchronization
 import Testing
 
 /// A lab whose nodes form a cluster, and what the stories do to it.
-final class ClusterStage: Sendable {
+final class ClusterStage: LabStage {
     @TaskLocal static var current: ClusterStage?
 
     /// For everything that a cluster does by itself: seconds on an idle machine, so a slow one has several times as long.
@@ -17,29 +19,46 @@ final class ClusterStage: Sendable {
     let lab: Lab
     let nodes: [NodeName]
     let hasWitness: Bool
-    private let clients: [NodeName: NodeClient]
+    private let clients: LabClients
     private let pausedNodes = Mutex<Set<NodeName>>([])
 
     static func get() throws -> ClusterStage { try #require(current, "This test runs without its lab.") }
 
+    /// Returns the stage of the suite when its cluster is healthy.
+    static func settled() async throws -> ClusterStage {
+        let stage = try get()
+        try await stage.settle()
+        return stage
+    }
+
+    /// Builds a lab whose nodes form a cluster, runs `test` with the stage as ``current``, and removes the lab.
+    ///
     /// - Parameters:
     ///   - usesMigrationNetwork: Keeps the default fallback. Without it, a cut of the cluster network partitions the cluster.
     ///   - prepare: What is done to the lab before its nodes form the cluster.
-    static func build(
-        prefix: String, nodes: Int, hasWitness: Bool, storage: LabStorage = .iscsi, ceph: CephOptions = CephOptions(),
-        links: Int = 1, usesMigrationNetwork: Bool = false, tools: LabTools? = nil, _ prepare: (Lab) async throws -> Void = { _ in }
-    ) async throws -> ClusterStage {
-        let description = try LabDescription(
-            prefix: prefix, nodeCount: nodes, clusterLinks: links, owner: getpid(), storage: storage, ceph: ceph)
-        let lab = try await LabBuilder(description, tools: tools ?? .find(), nodes: .unjoined, serviceSeconds: 90).up()
-        try await prepare(lab)
-        try await lab.formCluster(witness: hasWitness ? .disk(try await lab.diskID(lun: 1)) : .none)
-        let stage = ClusterStage(lab, hasWitness: hasWitness)
-        // The setting is accepted once all nodes have reported their level.
-        try await stage.wait(until: "the level is raised", of: [stage.nodes[0]]) { $0.values.first?.usesMigrationNetwork == true }
-        if !usesMigrationNetwork { try await stage.setQuorum { $0.usesMigrationNetwork = false } }
-        return stage
+    static func run(
+        nodes: Int, hasWitness: Bool, storage: LabStorage = .iscsi, ceph: CephOptions = CephOptions(), links: Int = 1,
+        usesMigrationNetwork: Bool = false, tools: LabTools? = nil, prepare: (Lab) async throws -> Void = { _ in },
+        test: (ClusterStage) async throws -> Void
+    ) async throws {
+        try await TestLab.run(prefix: labPrefix.own, nodes: nodes, links: links, storage: storage, ceph: ceph, tools: tools) { lab in
+            try await prepare(lab)
+            let stage = ClusterStage(lab, hasWitness: hasWitness)
+            try await stage.formCluster()
+            if !usesMigrationNetwork { try await stage.setQuorum { $0.usesMigrationNetwork = false } }
+            try await $current.withValue(stage) { try await test(stage) }
+            await stage.close()
+        }
     }
+
+    /// Forms the cluster, and waits until it accepts all settings.
+    func formCluster() async throws {
+        try await lab.formCluster(witness: hasWitness ? .disk(try await lab.diskID(lun: 1)) : .none)
+        try await lab.nodes[0].waitForConfigurationLevel()
+    }
+
+    /// Runs commands in the state directory of a node.
+    var shell: ShellLab { ShellLab(lab: lab, folder: "/var/lib/apus") }
 
     /// Changes quorum settings through the first node.
     func setQuorum(_ change: (inout SetQuorumRequest) -> Void) async throws {
@@ -59,22 +78,19 @@ final class ClusterStage: Sendable {
         self.lab = lab
         self.hasWitness = hasWitness
         nodes = lab.nodes.map(\.name)
-        var clients: [NodeName: NodeClient] = [:]
-        for node in lab.nodes { clients[node.name] = NodeClient(socketPath: node.apiSocket).waiting(.seconds(3)) }
-        self.clients = clients
+        clients = LabClients(lab, timeout: .seconds(3))
     }
 
-    func close() async { for client in clients.values { await client.close() } }
+    func close() async { await clients.close() }
 
-    func client(of node: NodeName) throws -> NodeClient { try #require(clients[node]) }
-    func node(_ name: NodeName) throws -> LabNode { try lab.node(name.rawValue) }
+    func client(of node: NodeName) throws -> NodeClient { try clients.client(of: node) }
     func others(_ nodes: NodeName...) -> [NodeName] { self.nodes.filter { !nodes.contains($0) } }
 
     // MARK: Looking
 
     /// Nil when the node or its service is off, which is no error in these stories.
     func status(_ node: NodeName, within limit: Duration = .seconds(3)) async -> ClusterStatusReport? {
-        try? await clients[node]?.waiting(limit).clusterStatus()
+        try? await client(of: node).waiting(limit).clusterStatus()
     }
 
     /// What each node says that answers, all asked at the same time.
@@ -100,16 +116,20 @@ final class ClusterStage: Sendable {
     ) async throws -> [NodeName: ClusterStatusReport] {
         let start = ContinuousClock.now
         var seen: [NodeName: ClusterStatusReport] = [:]
-        repeat {
+        var queryTime = Duration.zero
+        let isMet = try await poll(within: .seconds(patience), every: .milliseconds(100)) { () async throws -> Bool in
+            // The pause is at least twice as long as the last query, because queries of many nodes take CPU time from the cluster.
+            try await Task.sleep(for: max(.zero, queryTime * 2 - .milliseconds(100)))
             let asked = ContinuousClock.now
             seen = await statuses(nodes)
-            if isSo(seen) {
-                Timetable.note(what, after: ContinuousClock.now - start)
-                return seen
-            }
-            // On a few processors the answers of many nodes take what these need to come to rest.
-            try await Task.sleep(for: max(.milliseconds(100), (ContinuousClock.now - asked) * 2))
-        } while ContinuousClock.now - start < .seconds(patience)
+            queryTime = asked.duration(to: .now)
+            return isSo(seen)
+        }
+        if isMet {
+            Timetable.note(what, after: ContinuousClock.now - start)
+            return seen
+        }
+        try Task.checkCancellation()
         let list = (nodes ?? self.nodes).map { "\($0): \(seen[$0].map(Self.line) ?? "no answer")" }.joined(separator: "; ")
         let words = (nodes ?? self.nodes).map { "\($0): \(lastWords(of: $0))" }.joined(separator: "\n")
         throw MissedDeadline("Waited \(patience) s until \(what). \(list)\n\(words)")
@@ -134,11 +154,10 @@ final class ClusterStage: Sendable {
     /// As ``wait(open:closed:_:)``, and it stays like that: the losers do not come back with an opinion of their own.
     func decided(open partition: [NodeName], closed: [NodeName] = [], _ what: String = "", staysFor seconds: Double = 2) async throws {
         try await wait(open: partition, closed: closed, what)
-        let end = ContinuousClock.now + .seconds(seconds)
-        while ContinuousClock.now < end {
+        await poll(within: .seconds(seconds), every: .milliseconds(200)) {
             let seen = await statuses(closed)
             #expect(seen.values.allSatisfy { !$0.isOpen }, "\(what): \(seen.values.filter(\.isOpen).map(Self.line))")
-            try await Task.sleep(for: .milliseconds(200))
+            return false
         }
         try await wait(open: partition, closed: closed, "still")
     }
@@ -163,7 +182,7 @@ final class ClusterStage: Sendable {
 
     /// The stories take the nodes down more often than a good node goes, so they get no machines until an operator agrees. Until cancelled.
     private func agreeToNodes() async {
-        while !Task.isCancelled {
+        for await _ in ticks(every: .milliseconds(200), startsNow: true) {
             for name in nodes {
                 guard let report = await status(name), report.isOpen else { continue }
                 // What is refused now is asked for again.
@@ -172,7 +191,6 @@ final class ClusterStage: Sendable {
                 }
                 break
             }
-            do { try await Task.sleep(for: .milliseconds(200)) } catch { return }
         }
     }
 
@@ -229,4 +247,9 @@ enum Timetable {
         let seconds = (duration / .milliseconds(10)).rounded() / 100
         print("    \(Test.current?.name ?? "-"): \(what) after \(seconds) s")
     }
+}
+
+extension LabNetwork {
+    /// All that a node with one link has: what is away when its switch is restarted.
+    static let ofNode = [LabNetwork.cluster, .storage, .migration, .machine]
 }

@@ -1,4 +1,3 @@
-import Foundation
 import Lab
 import LabTesting
 import Testing
@@ -13,12 +12,7 @@ struct ClusterTrait: SuiteTrait, TestScoping {
     var storage = LabStorage.iscsi
 
     func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
-        let prefix = labPrefix.own
-        try await TestLab.run(prefix: prefix) {
-            let stage = try await ClusterStage.build(prefix: prefix, nodes: nodes, hasWitness: hasWitness, storage: storage, links: links)
-            try await ClusterStage.$current.withValue(stage) { try await function() }
-            await stage.close()
-        }
+        try await ClusterStage.run(nodes: nodes, hasWitness: hasWitness, storage: storage, links: links) { _ in try await function() }
     }
 }
 

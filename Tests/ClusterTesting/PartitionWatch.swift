@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Testing
 
 /// Samples all nodes while a story runs: never may two of them be open without seeing each other.
@@ -18,13 +19,11 @@ struct PartitionWatch {
         task = Task {
             var findings = Findings()
             var rounds: [Round] = []
-            while !Task.isCancelled {
+            for await _ in ticks(every: .milliseconds(50), startsNow: true) {
                 let round = await stage.statuses(within: .milliseconds(800))
                 if !round.isEmpty { findings.samples += 1 }
                 rounds = rounds.suffix(2) + [round]
                 if rounds.count == 3 { Self.compare(rounds[0], rounds[1], rounds[2], &findings) }
-                // Ends early when cancelled, which the loop's condition sees.
-                try? await Task.sleep(for: .milliseconds(50))
             }
             return findings
         }

@@ -7,7 +7,7 @@ import NodeClient
 import Testing
 
 /// A cluster with a volume, operated with the command line as an administrator would.
-struct ShellLab {
+struct ShellLab: LabStage {
     let lab: Lab
     /// A directory that both nodes see and that outlives the lab. Commands run in it.
     let folder: String
@@ -15,19 +15,18 @@ struct ShellLab {
     var client: NodeClient { NodeClient(socketPath: lab.nodes[0].apiSocket).waiting(.seconds(60)) }
 
     /// Runs `body` with a new lab, then removes its hosts and its SAN.
+    ///
+    /// - Parameter folder: The default is a new temporary directory.
     static func with<Value>(
-        in folder: String, csvGiB: UInt64 = 8, nodes: Int = 2, storage: LabStorage = .iscsi, ceph: CephOptions = CephOptions(),
+        in folder: String? = nil, csvGiB: UInt64 = 8, nodes: Int = 2, storage: LabStorage = .iscsi, ceph: CephOptions = CephOptions(),
         _ body: (ShellLab) async throws -> Value
     ) async throws -> Value {
-        let prefix = labPrefix.own
-        return try await TestLab.run(prefix: prefix) {
-            let disks = LabDisk.standard.map { $0.product == "CSV" ? LabDisk(product: "CSV", byteCount: csvGiB << 30) : $0 }
-            let description = try LabDescription(
-                prefix: prefix, nodeCount: nodes, disks: disks, owner: getpid(), storage: storage, ceph: ceph)
-            let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
+        let temporary = try TemporaryPath.directory("shell", in: "/tmp")
+        let disks = LabDisk.standard.map { $0.product == "CSV" ? LabDisk(product: "CSV", byteCount: csvGiB << 30) : $0 }
+        return try await TestLab.run(prefix: labPrefix.own, nodes: nodes, disks: disks, storage: storage, ceph: ceph) { lab in
             try await lab.formCluster(of: lab.nodes, witness: storage.hasSAN && nodes > 1 ? .disk(try await lab.diskID(lun: 1)) : .none)
             try await lab.makeVolume()
-            return try await body(ShellLab(lab: lab, folder: folder))
+            return try await body(ShellLab(lab: lab, folder: folder ?? temporary.path))
         }
     }
 

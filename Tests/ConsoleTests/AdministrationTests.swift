@@ -3,6 +3,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
+import LabTesting
 import NodeClient
 import Testing
 
@@ -87,9 +88,7 @@ extension ConsoleTests {
                     _ = try await client.changeMachine(definition.name, ChangeMachineRequest(definition: definition, basis: nil))
                 }
                 for machine in ["till", "payroll"] {
-                    let definition = VMDefinition(
-                        name: VMName(unchecked: machine), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem",
-                        machineType: "pc-q35-7.2", firmware: .bios, disks: [], interfaces: [])
+                    let definition = VMDefinition.sample(machine)
                     _ = try await client.createMachine(CreateMachineRequest(definition: definition))
                 }
                 try await tag("till", [shop])

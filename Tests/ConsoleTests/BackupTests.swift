@@ -99,10 +99,9 @@ extension ConsoleTests {
             try await withPlan { stage, browser in
                 let client = try stage.client("n1")
                 func awaitTask(_ title: String) async throws {
-                    let isDone = try await eventually(within: 120) {
+                    try await requireEventually(within: 120, "\(title)") {
                         try await client.tasks().first { $0.title == title }?.outcome == .done
                     }
-                    try #require(isDone, "\(title)")
                 }
                 try await stage.open("machines/web1")
                 try await browser.click(.button, "Back up…")
@@ -180,8 +179,7 @@ extension ConsoleTests {
         }
 
         private func run(_ script: String, _ stage: ConsoleStage) async throws {
-            let result = try await stage.node("n1").exec(["sh", "-ec", script])
-            try #require(result.isSuccess, "\(result.errors)")
+            try await stage.node("n1").check(["sh", "-ec", script])
         }
 
         private func createAndEditPlan(_ stage: ConsoleStage, _ browser: Browser) async throws {
@@ -247,12 +245,11 @@ extension ConsoleTests {
             try await browser.write(name.rawValue, into: "Name of the new VM")
             try await browser.picture("restore a backup")
             try await browser.click(.button, "Restore VM")
-            let isRestored = try await eventually(within: 60) {
+            try await requireEventually(within: 60, "The restored VM is missing or incomplete.") {
                 guard let restored = try await client.machines().first(where: { $0.machine.name == name }) else { return false }
                 let isRestoring = try await client.tasks().contains { $0.subject == name.rawValue && $0.outcome == nil }
                 return !isRestoring && restored.machine.isIncomplete != true && restored.state == .stopped
             }
-            try #require(isRestored, "The restored VM is missing or incomplete.")
             try await browser.wait(until: "the console shows the VM list", "location.hash === '#/machines'")
             try await client.deleteMachine(name)
         }

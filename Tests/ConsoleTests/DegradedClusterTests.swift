@@ -71,20 +71,6 @@ struct DegradedClusterTests {
     }
 
     private func withCluster(_ body: @Sendable (ConsoleStage, Browser) async throws -> Void) async throws {
-        let prefix = LabPrefix(letter: "w").own
-        try await TestLab.run(prefix: prefix) {
-            let description = try LabDescription(prefix: prefix, nodeCount: 2, owner: getpid())
-            let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
-            let user = UserRequest(role: .administrator, password: Secret(ConsoleStage.password))
-            try await NodeClient(socketPath: lab.node("n1").apiSocket).call(Endpoints.setUser, ConsoleStage.user, body: user)
-            try await lab.formCluster(of: lab.nodes, witness: .disk(lab.diskID(lun: 1)))
-            try await lab.makeVolume()
-            try await lab.plugInClient()
-            try await Chromium.run(by: lab.client.entering([]), trusting: [lab.node("n1").publicKey()], seconds: 720) { browser in
-                try await ConsoleStage.$current.withValue(ConsoleStage(lab: lab, browser: browser)) {
-                    try await story(expecting: ["Failed to load resource"], body)
-                }
-            }
-        }
+        try await ConsoleStage.withCluster(nodes: 2, seconds: 720) { _, _ in try await story(expecting: ["Failed to load resource"], body) }
     }
 }

@@ -65,10 +65,9 @@ extension ConsoleTests {
         /// n1 reports the certificate of n2, and n2 reports the console URL from its `node.yaml`.
         private func checkConsoleSettings(of stage: ConsoleStage) async throws {
             let (n1, n2) = (try stage.client("n1"), try stage.client("n2"))
-            let isReported = try await eventually(within: 90, every: 500) {
+            try await expectEventually(within: 90, every: 500) {
                 try await n1.clusterStatus().warnings.contains { $0.hasPrefix("The web console certificate of n2 expires") }
             }
-            #expect(isReported)
             #expect(try await n2.call(Endpoints.doors).first { $0.node.rawValue == "n2" }?.url == Self.configuredURL)
         }
 
@@ -77,10 +76,9 @@ extension ConsoleTests {
         /// Of its own for the console, good for three days, from its next start on. The browser trusts the key already.
         private func giveCertificate(to node: LabNode) async throws {
             let (certificate, key) = ("/etc/apus/console-cert.pem", "/var/lib/apus/cluster/identity/node-key.pem")
-            let made = try await node.exec([
+            try await node.check([
                 "openssl", "req", "-x509", "-days", "3", "-subj", "/CN=\(node.name)", "-key", key, "-out", certificate,
             ])
-            try #require(made.isSuccess, "\(made.errors)")
             let file = URL(filePath: node.configurationFolder + "/node.yaml")
             var settings = try JSONDecoder().decode(NodeSettings.self, from: Data(contentsOf: file))
             (settings.console.certificate, settings.console.key) = (certificate, key)

@@ -3,6 +3,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
+import LabTesting
 import NodeClient
 import Testing
 
@@ -26,9 +27,7 @@ extension ConsoleTests {
         func stopped() async throws {
             try await story { stage, browser in
                 let client = try stage.client("n1")
-                let definition = VMDefinition(
-                    name: VMName(unchecked: "parked"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-                    firmware: .bios, disks: [], interfaces: [])
+                let definition = VMDefinition.sample("parked")
                 _ = try await client.createMachine(CreateMachineRequest(definition: definition))
                 try await stage.visit("machines/parked")
                 try await browser.click(.link, "Move to node…")

@@ -147,19 +147,17 @@ extension ConsoleTests {
                 #expect(!repeated.isSuccess)
                 _ = try await apus("vm set logged vcpus=2", at: "n2", stage)
                 let n2 = try stage.node("n2")
-                let isStored = try await eventually(within: 30) {
+                try await requireEventually(within: 30) {
                     FileManager.default.contents(atPath: n2.stateFolder + "/tasks.json").map {
                         String(decoding: $0, as: UTF8.self).contains("Changing logged")
                     } ?? false
                 }
-                try #require(isStored)
                 try await n2.powerOff()
                 try await n2.powerOn()
-                let isBack = try await eventually(within: 90) {
+                try await requireEventually(within: 90) {
                     // The socket is missing until the service has started.
                     (try? await stage.client("n2").clusterStatus().isOpen) == true
                 }
-                try #require(isBack)
                 try await stage.visit("tasks", at: "n2")
                 try await browser.see(row: "Changing logged", "root", "n2")
                 try await browser.see(row: "Backing up logged", "Failed", "already contains")
@@ -182,9 +180,7 @@ extension ConsoleTests {
         }
 
         private func create(_ name: String, isThin: Bool = true, on node: String = "n1", _ stage: ConsoleStage) async throws -> VMName {
-            let definition = VMDefinition(
-                name: VMName(unchecked: name), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-                firmware: .bios, disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: isThin ? true : nil)], interfaces: [])
+            let definition = VMDefinition.sample(name, disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: isThin ? true : nil)])
             return try await stage.client(node).createMachine(CreateMachineRequest(definition: definition)).machine.name
         }
 
@@ -210,9 +206,7 @@ extension ConsoleTests {
         }
 
         private func apus(_ command: String, at node: String = "n1", _ stage: ConsoleStage) async throws -> String {
-            let result = try await stage.node(node).exec(arguments(command))
-            try #require(result.isSuccess, "\(command): \(result.errors)")
-            return result.output
+            try await stage.node(node).check(arguments(command))
         }
     }
 }

@@ -17,26 +17,15 @@ struct ScreenshotTests {
 
     @Test("The overview shows the name of every VM, whatever its size", .timeLimit(.minutes(10)))
     func overview() async throws {
-        let prefix = LabPrefix(letter: "w").own
-        try await TestLab.run(prefix: prefix) {
-            let description = try LabDescription(prefix: prefix, nodeCount: 2, owner: getpid())
-            let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
-            try await lab.plugInClient()
-            _ = try await NodeClient(socketPath: lab.nodes[0].apiSocket).call(
-                Endpoints.setUser, ConsoleStage.user, body: UserRequest(role: .administrator, password: Secret(ConsoleStage.password)))
-            try await lab.formCluster(of: lab.nodes, witness: .disk(lab.diskID(lun: 1)))
-            try await lab.makeVolume(label: "vms")
-            try await Chromium.run(by: lab.client.entering([]), trusting: [lab.nodes[0].publicKey()], seconds: 600) { browser in
-                let stage = ConsoleStage(lab: lab, browser: browser)
-                try await startVMs(stage)
-                try await browser.look(.readme)
-                try await stage.visit("")
-                try await browser.see("12 VMs would fail over", within: .seconds(90))
-                let readable = "[...document.querySelectorAll('.rack a')].filter(a => a.innerText && a.scrollWidth <= a.clientWidth)"
-                try await browser.wait(until: "all names are readable", "\(readable).length === 12")
-                try await browser.wait(until: "the page is drawn", Page.isDrawn)
-                try await browser.picture("console")
-            }
+        try await ConsoleStage.withCluster(nodes: 2, volume: "vms") { stage, browser in
+            try await startVMs(stage)
+            try await browser.look(.readme)
+            try await stage.visit("")
+            try await browser.see("12 VMs would fail over", within: .seconds(90))
+            let readable = "[...document.querySelectorAll('.rack a')].filter(a => a.innerText && a.scrollWidth <= a.clientWidth)"
+            try await browser.wait(until: "all names are readable", "\(readable).length === 12")
+            try await browser.wait(until: "the page is drawn", Page.isDrawn)
+            try await browser.picture("console")
         }
     }
 
@@ -47,10 +36,8 @@ struct ScreenshotTests {
         let unitMiB = [256, 128, 64].first { $0 * 60 + 4_096 <= available } ?? 32
         for (index, (name, size)) in Self.sizes.enumerated() {
             let client = try stage.client("n\(index % 2 + 1)")
-            let definition = VMDefinition(
-                name: VMName(unchecked: name), id: UUID(), memoryMiB: max(64, size * unitMiB), vcpus: 1, cpuModel: "Nehalem",
-                machineType: "pc-q35-7.2", firmware: .bios, disks: [VMDisk(name: "system", byteCount: 256 << 20, isThin: true)],
-                interfaces: [])
+            let definition = VMDefinition.sample(
+                name, memoryMiB: max(64, size * unitMiB), disks: [VMDisk(name: "system", byteCount: 256 << 20, isThin: true)])
             _ = try await client.createMachine(CreateMachineRequest(definition: definition))
             _ = try await client.startMachine(definition.name)
         }

@@ -58,9 +58,7 @@ struct SecondSiteTests {
     }
 
     private func replicate(_ hq: ConsoleStage) async throws {
-        let definition = VMDefinition(
-            name: VMName(unchecked: "web1"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-            firmware: .bios, disks: [VMDisk(name: "root", byteCount: 8 << 20)], interfaces: [])
+        let definition = VMDefinition.sample("web1", disks: [VMDisk(name: "root", byteCount: 8 << 20)])
         _ = try await hq.client("n1").createMachine(CreateMachineRequest(definition: definition))
         _ = try await hq.client("n1").startMachine(definition.name)
         try await hq.browser.click(.link, "Replicate VMs…")
@@ -154,8 +152,7 @@ struct SecondSiteTests {
             let lab = try await TwoSiteLab.up(hq: description, dr: description, tools: .find())
             var keys: [String] = []
             for site in lab.sites {
-                let user = UserRequest(role: .administrator, password: Secret(ConsoleStage.password))
-                try await NodeClient(socketPath: site.node("n1").apiSocket).call(Endpoints.setUser, ConsoleStage.user, body: user)
+                try await site.node("n1").addConsoleUser()
                 try await site.formCluster(witness: .none)
                 try await site.makeVolume()
                 keys.append(try await site.node("n1").publicKey())

@@ -13,9 +13,7 @@ extension ConsoleTests {
         func deploy() async throws {
             try await story { stage, browser in
                 // The client shares /tmp with the host.
-                let keys = "/tmp/apus-keys-\(UUID().uuidString.prefix(8))"
-                try FileManager.default.createDirectory(atPath: keys, withIntermediateDirectories: false)
-                defer { try? FileManager.default.removeItem(atPath: keys) }
+                let keys = try TemporaryPath.directory("keys", in: "/tmp")
                 try await createTemplate(stage)
 
                 try await browser.click(.link, "Deploy VMs…")

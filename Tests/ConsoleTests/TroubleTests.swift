@@ -101,13 +101,10 @@ extension ConsoleTests {
 
         @Test("a machine gets a snapshot and a backup on its page", .timeLimit(.minutes(8)))
         func copies() async throws {
-            let folder = FileManager.default.temporaryDirectory.path + "/console-backup-\(UUID())"
-            defer { try? FileManager.default.removeItem(atPath: folder) }
+            let folder = TemporaryPath("console-backup")
             try await story(expecting: ["/backup - Failed to load resource: the server responded with a status of 409"]) { stage, browser in
                 let client = try stage.client("n1")
-                let definition = VMDefinition(
-                    name: VMName(unchecked: "thin1"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-                    firmware: .bios, disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: true)], interfaces: [])
+                let definition = VMDefinition.sample("thin1", disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: true)])
                 _ = try await client.createMachine(CreateMachineRequest(definition: definition))
                 try await stage.visit("machines/thin1")
                 try await browser.click(.button, "Take snapshot…")
@@ -118,14 +115,14 @@ extension ConsoleTests {
                 try await browser.picture("revert a machine")
                 try await browser.click(.button, "Revert")
                 try await browser.click(.button, "Export to files…")
-                try await browser.write(folder, into: "Target directory")
+                try await browser.write(folder.path, into: "Target directory")
                 try await browser.click(.button, "Export")
                 #expect(try await eventually(within: 60) { FileManager.default.fileExists(atPath: "\(folder)/thin1.yaml") })
                 // The same once more, while it is under way, would be taken for the second half of a double click.
                 try await browser.see("No tasks in progress.")
                 let _: Bool = try await browser.value("new Promise(done => setTimeout(() => done(true), 1000))")
                 try await browser.click(.button, "Export to files…")
-                try await browser.write(folder, into: "Target directory")
+                try await browser.write(folder.path, into: "Target directory")
                 try await browser.click(.button, "Export")
                 try await browser.see("\(folder) already contains a backup of thin1")
                 // Its page would ask for its snapshots.

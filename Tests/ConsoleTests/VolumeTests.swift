@@ -12,19 +12,9 @@ import Testing
 struct VolumeTests {
     @Test("A local volume is added, grown, drained to Ceph and removed", .timeLimit(.minutes(10)))
     func lifeCycle() async throws {
-        let prefix = LabPrefix(letter: "w").own
-        try await TestLab.run(prefix: prefix) {
-            let description = try LabDescription(prefix: prefix, nodeCount: 1, owner: getpid(), storage: .ceph)
-            let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
-            try await lab.plugInClient()
-            _ = try await NodeClient(socketPath: lab.nodes[0].apiSocket).call(
-                Endpoints.setUser, ConsoleStage.user, body: UserRequest(role: .administrator, password: Secret(ConsoleStage.password)))
-            try await lab.formCluster(of: lab.nodes, witness: .none)
-            try await Chromium.run(by: lab.client.entering([]), trusting: [lab.nodes[0].publicKey()], seconds: 600) { browser in
-                let stage = ConsoleStage(lab: lab, browser: browser)
-                try await add(stage, browser)
-                try await change(stage, browser)
-            }
+        try await ConsoleStage.withCluster(nodes: 1, storage: .ceph, volume: nil) { stage, browser in
+            try await add(stage, browser)
+            try await change(stage, browser)
         }
     }
 

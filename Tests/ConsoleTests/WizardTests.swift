@@ -42,9 +42,7 @@ extension ConsoleTests {
         /// - Returns: The deleted machine.
         private func keepRoom(on stage: ConsoleStage) async throws -> UUID {
             let client = try stage.client("n1")
-            let definition = VMDefinition(
-                name: VMName(unchecked: "former"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-                firmware: .bios, disks: [VMDisk(name: "system", byteCount: 64 << 20)], interfaces: [])
+            let definition = VMDefinition.sample("former", disks: [VMDisk(name: "system", byteCount: 64 << 20)])
             _ = try await client.createMachine(CreateMachineRequest(definition: definition))
             _ = try await client.deleteMachine(definition.name)
             try await client.call(Endpoints.addImage, body: AddImageRequest(name: ImageName(unchecked: "kept"), path: ConsoleStage.image))
@@ -85,10 +83,7 @@ extension ConsoleTests {
                 try await browser.write("second", into: "Type")
                 try await browser.click(.button, "Shut down all")
                 try await browser.see("Shutting down all VMs of second")
-                let isOver = try await eventually(within: 60) {
-                    try await stage.client("n4").nodes().allSatisfy { $0.state == .paused }
-                }
-                #expect(isOver)
+                try await expectEventually(within: 60) { try await stage.client("n4").nodes().allSatisfy { $0.state == .paused } }
             }
         }
 

@@ -4,6 +4,7 @@ import ClusterRules
 import Foundation
 import NodeContext
 import SharedDisks
+import TestSupport
 import Testing
 
 @testable import NodeHost
@@ -75,13 +76,11 @@ struct StandbyProbeTests {
 
     @Test("A failed fence device stays failed after a restart, and in its own cluster only")
     func fenceDevices() async throws {
-        let directory = "/tmp/apus-fence-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let directory = try TemporaryPath.directory("fence", in: "/tmp")
         var state = try await MemoryLog(clock: TestClock()).state
         state.nodes[n2.id]?.fenceDevice = FenceDevice(agent: "fence_ipmilan", options: [:])
         let node = try #require(state.nodes[n2.id])
-        func restart() -> FenceDeviceResults { FenceDeviceResults(directory: directory, logger: silentLogger) }
+        func restart() -> FenceDeviceResults { FenceDeviceResults(directory: directory.path, logger: silentLogger) }
         func result(in state: ClusterState) -> Bool? { restart().update(in: state) { $0.result(for: node, isPrimary: true, at: $1) } }
         #expect(result(in: state) == nil)
         restart().record(false, for: node, in: state)
@@ -92,7 +91,7 @@ struct StandbyProbeTests {
         restart().record(true, for: node, in: state)
         #expect(result(in: state) == nil)
 
-        let file = URL(filePath: directory + "/fence-devices.json")
+        let file = URL(filePath: directory.path + "/fence-devices.json")
         try Data(#"{"version":1,"cluster":"\#(try #require(state.identity).id)","failed":[2]}"#.utf8).write(to: file)
         #expect(result(in: state) == false)
         try Data("damaged".utf8).write(to: file)
@@ -103,8 +102,7 @@ struct StandbyProbeTests {
 extension VMControllerTests {
     @Test("an unmet requirement never rejects a start, but explains its failure or becomes a warning")
     func unmetRequirement() async throws {
-        try await withController { rig in
-            _ = try await rig.boot()
+        try await withRunningVM { rig, _ in
             try await rig.controller.stop(force: true)
             var condition = NodeCondition()
             condition.volumes = [VolumeCondition(disk: volume, label: "data", access: .registered)]

@@ -36,8 +36,7 @@ extension VMControllerTests {
 
     @Test("a stop cancels a bulk copy, which reports the reason", arguments: liveCopies, [false, true])
     func stopDuringCopy(activity: VMActivity, force: Bool) async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             let copy = await beginCopy(activity, on: rig.controller)
             try await rig.controller.stop(force: force)
             #expect(qemu.process.hasEnded)
@@ -49,8 +48,7 @@ extension VMControllerTests {
 
     @Test("a guest that crashes during a bulk copy restarts", arguments: liveCopies)
     func crashDuringCopy(activity: VMActivity) async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             let copy = await beginCopy(activity, on: rig.controller)
             try await qemu.process.kill()
             await rig.reconcile()
@@ -71,8 +69,7 @@ extension VMControllerTests {
 
     @Test("a refused stop, reconciliation and a snapshot list leave the copy of a stopped VM alone")
     func copyOfStoppedVM() async throws {
-        try await withController { rig in
-            _ = try await rig.boot()
+        try await withRunningVM { rig, _ in
             try await rig.controller.stop(force: true)
             let copy = await beginCopy(.conversion, on: rig.controller)
             await #expect { try await rig.controller.stop(force: true) } throws: { "\($0)".contains("already stopped") }
@@ -86,8 +83,7 @@ extension VMControllerTests {
 
     @Test("the refused shutdown of a guest with I/O errors leaves its disk move alone")
     func stopWithIOErrors() async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             let copy = await beginCopy(.diskMove, on: rig.controller)
             qemu.runState = "io-error"
             await rig.controller.local?.set(.ioError)
@@ -99,8 +95,7 @@ extension VMControllerTests {
 
     @Test("reconciliation repeats the failed cleanup of a copy, and leaves a running copy alone")
     func failedCleanup() async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             let local = try #require(await rig.controller.local)
             await local.note(.endOfCopies, isMet: false)
             await rig.reconcile()
@@ -115,8 +110,7 @@ extension VMControllerTests {
 
     @Test("an overdue cluster shutdown powers off a guest that cannot shut down")
     func overdueShutdown() async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             qemu.runState = "io-error"
             await rig.controller.local?.set(.ioError)
             await rig.controller.shutDownForDrain(isOverdue: false)
@@ -128,8 +122,7 @@ extension VMControllerTests {
 
     @Test("a drain names the copy that it waits for, and a cluster shutdown cancels it", arguments: liveCopies)
     func drainDuringCopy(activity: VMActivity) async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             let copy = await beginCopy(activity, on: rig.controller)
             #expect(await rig.controller.makeWay(for: .drain) == (activity == .scheduledBackup ? nil : activity))
             #expect(await rig.controller.makeWay(for: .clusterShutdown) == nil)

@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Foundation
+import TestSupport
 import Testing
 import VMProcess
 
@@ -63,7 +64,7 @@ extension VMControllerTests {
             let qemu = try await first.boot()
             qemu.ignoresPowerButton = true
             let restart = Task { try await first.controller.reboot(force: false) }
-            while await first.controller.status.guestRequests?.shutdown != .restart { try await Task.sleep(for: .milliseconds(5)) }
+            try await requireEventually(within: 120, every: 5) { await first.controller.status.guestRequests?.shutdown == .restart }
             restart.cancel()
             await #expect(throws: APIError.self) { try await restart.value }
             let second = try await first.restartService()
@@ -78,8 +79,7 @@ extension VMControllerTests {
 
     @Test("a guest that shuts down for a drain after the drain has ended starts again")
     func lateDrainShutdown() async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             qemu.ignoresPowerButton = true
             await rig.controller.shutDownForDrain(isOverdue: false)
             #expect(await rig.controller.status.guestRequests?.shutdown == .drain)

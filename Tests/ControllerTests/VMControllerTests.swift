@@ -92,20 +92,19 @@ struct VMControllerTests {
 
     @Test("a guest that shuts itself down is not restarted, and the log is told so")
     func guestShutdown() async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             qemu.runState = "shutdown"
             await rig.reconcile()
             #expect(qemu.process.hasEnded)
             #expect(await rig.node.launched.count == 1)
-            #expect(await rig.controller.report(try rig.inLog, overlap: nil).order == .stopMachine(machine: Rig.web))
+            let inLog = try await rig.inLog
+            #expect(await rig.controller.report(inLog, overlap: nil).order == .stopMachine(machine: Rig.web))
         }
     }
 
     @Test("a VM that the cluster has stopped while its node was off stays stopped")
     func stoppedInLog() async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             #expect(await rig.controller.report(try rig.inLog, overlap: nil).order == nil)
             try await qemu.process.kill()
             try await rig.log.commit(.stopMachine(machine: Rig.web))
@@ -119,8 +118,7 @@ struct VMControllerTests {
 
     @Test("a VM that was stopped without quorum stays stopped, also after a service restart")
     func stoppedWithoutQuorum() async throws {
-        try await withController { rig in
-            _ = try await rig.boot()
+        try await withRunningVM { rig, _ in
             #expect(await rig.controller.report(try rig.inLog, overlap: nil).order == nil)
             await rig.loseQuorum(.isolated)
             try await rig.controller.stop(force: true)
@@ -134,8 +132,7 @@ struct VMControllerTests {
 
     @Test("a delayed stop entry does not power off a running guest")
     func delayedStop() async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             #expect(await rig.controller.report(try rig.inLog, overlap: nil).order == nil)
             try await rig.log.commit(.stopMachine(machine: Rig.web))
             await rig.open(epoch: 2)
@@ -163,8 +160,7 @@ struct VMControllerTests {
 
     @Test("a guest resumes although QEMU hangs in the cancellation of its migration")
     func stuckCancellation() async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             qemu.runState = "finish-migrate"
             await rig.reconcile()
             #expect(qemu.isRunning)
@@ -173,8 +169,7 @@ struct VMControllerTests {
 
     @Test("a VM that keeps crashing stays stopped, but one that crashes rarely is always restarted", arguments: [(10, 3), (100, 7)])
     func crashes(secondsApart: Int, launches: Int) async throws {
-        try await withController { rig in
-            _ = try await rig.boot()
+        try await withRunningVM { rig, _ in
             for _ in 0..<6 {
                 rig.clock.advance(by: .seconds(secondsApart))
                 try await rig.node.launched.last?.process.kill()
@@ -201,8 +196,7 @@ struct VMControllerTests {
 
     @Test("a new node service adopts the running QEMU")
     func serviceRestart() async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             let restarted = try await rig.restartService()
             await restarted.reconcile()
             #expect(await rig.node.launched.count == 1)
@@ -253,8 +247,7 @@ struct VMControllerTests {
 
     @Test("an isolated node keeps its guest running")
     func isolation() async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             await rig.loseQuorum(.isolated)
             await rig.reconcile()
             #expect(qemu.isRunning && qemu.resumeCount == 1)
@@ -263,8 +256,7 @@ struct VMControllerTests {
 
     @Test("a guest is paused without quorum, and resumes only if no other node has owned it since", arguments: [0, 1, 2])
     func quorumLoss(reassignments: Int) async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             await rig.loseQuorum(.lost(since: .zero))
             await rig.reconcile()
             #expect(qemu.runState == "paused")
@@ -278,8 +270,7 @@ struct VMControllerTests {
 
     @Test("a paused guest is stopped at the pause limit, and boots again when quorum returns")
     func pauseLimit() async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             await rig.loseQuorum(.lost(since: .zero))
             #expect(qemu.runState == "paused" && !qemu.process.hasEnded)
             await rig.loseQuorum(.givenUp(after: 5))
@@ -294,8 +285,7 @@ struct VMControllerTests {
 
     @Test("a start request resumes a paused guest, but boots anew if its memory is older than its disks", arguments: [false, true])
     func startWhilePaused(isOutdated: Bool) async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             qemu.runState = "paused"
             if isOutdated { for owner in [n2, n1] { try await rig.assign(to: owner) } }
             #expect(try await rig.controller.start())
@@ -305,8 +295,7 @@ struct VMControllerTests {
 
     @Test("a returning node kills the QEMU of a VM that has failed over, and forgets the VM")
     func failedOver() async throws {
-        try await withController { rig in
-            let qemu = try await rig.boot()
+        try await withRunningVM { rig, qemu in
             for presence in [NodePresence.lost, .fenced] {
                 try await rig.log.commit(.nodeDown(node: n1.id, presence: presence, reason: ""))
             }
@@ -338,6 +327,10 @@ struct VMControllerTests {
             let record = try #require(rig.controller.tools.departures.history.record(id))
             #expect(record.outcome == .failed && record.owner == n2.name)
         }
+    }
+
+    func withRunningVM(_ body: (Rig, MemoryQEMU) async throws -> Void) async throws {
+        try await withController { try await body($0, $0.boot()) }
     }
 
     func withController(_ body: (Rig) async throws -> Void) async throws {

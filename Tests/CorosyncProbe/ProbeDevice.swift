@@ -1,4 +1,5 @@
 import Corosync
+import Executors
 
 /// A quorum device that votes as it is told: every 250 ms and at once for every new ring.
 actor ProbeDevice {
@@ -17,10 +18,7 @@ actor ProbeDevice {
         self.vote = vote
         try await votequorum.registerDevice(name)
         task = Task { [weak self] in
-            while !Task.isCancelled {
-                await self?.poll()
-                try? await Task.sleep(for: .milliseconds(250))
-            }
+            for await _ in ticks(every: .milliseconds(250), startsNow: true) { await self?.poll() }
         }
     }
     func stop() { task?.cancel() }

@@ -4,6 +4,7 @@ import EmulatedDisks
 import Foundation
 import NBD
 import SCSI
+import TestSupport
 import Testing
 
 @testable import DataPathServer
@@ -20,9 +21,10 @@ final class BackendConnectionTests {
     private var unit: DiskUnit { link.unit(backend.properties.id) }
 
     private func connect() async throws {
-        while link.session == 0 {
+        try await requireEventually(within: 60, every: 1) {
+            if link.session != 0 { return true }
             pass(seconds: 1)
-            try await Task.sleep(for: .milliseconds(1))
+            return false
         }
         unit.admit(
             DataPathUnit(
@@ -98,9 +100,9 @@ final class BackendConnectionTests {
         backend.loss = nil
         pass(seconds: 2)
         // The clock stands still during the login, so that the held write cannot time out.
-        while link.session == 0 {
-            try await Task.sleep(for: .milliseconds(1))
+        try await requireEventually(within: 60, every: 1) {
             pass()
+            return link.session != 0
         }
         try await connect()
         try complete()

@@ -1,7 +1,7 @@
 import Checksums
 import DiskImages
 import Foundation
-import Subprocess
+import TestSupport
 import Testing
 
 /// Images that the real tools made, read as a node reads them.
@@ -16,18 +16,14 @@ import Testing
     }()
 
     private static func run(_ script: String, in folder: String) async throws {
-        let result = try await Subprocess.run(
-            .name("sh"), arguments: ["-c", "cd \"$0\" && " + script, folder], output: .discarded, error: .string(limit: 4_096))
-        try #require(result.terminationStatus.isSuccess, "\(script): \(result.standardError)")
+        try await checkProgram(["sh", "-c", "cd \"$0\" && " + script, folder])
     }
 
     /// A folder with the disk as `disk.raw`.
     private static func withFolder(_ body: (String) async throws -> Void) async throws {
-        let folder = FileManager.default.temporaryDirectory.path + "/apus-images-\(UUID())"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try disk.write(to: URL(fileURLWithPath: folder + "/disk.raw"))
-        try await body(folder)
+        let folder = try TemporaryPath.directory("images")
+        try disk.write(to: URL(fileURLWithPath: folder.path + "/disk.raw"))
+        try await body(folder.path)
     }
 
     private static func content(of path: String, unpackingIn folder: String) async throws -> (kind: ImageKind, disk: Data) {

@@ -1,6 +1,6 @@
 import DiskImages
 import Foundation
-import Subprocess
+import TestSupport
 import Testing
 
 /// Goal: files come out of the file systems that guests have, read by somebody without privileges.
@@ -28,12 +28,8 @@ struct GuestFilesTests {
             try #require(chown("\(folder)/\(name)", Self.nobody, Self.nobody) == 0)
         }
         let orders = Self.making.replacing(":\n", with: ": ").split(separator: " ").map(String.init)
-        let made = try await Subprocess.run(
-            .name("guestfish"), arguments: Arguments(["--", "sparse", folder + "/disk", "512M", ":", "run", ":"] + orders),
-            environment: .inherit.updating(["LIBGUESTFS_BACKEND_SETTINGS": "force_tcg"]),
-            output: .discarded,
-            error: .string(limit: 1 << 20))
-        try #require(made.terminationStatus.isSuccess, "\(made.standardError)")
+        let guestfish = ["env", "LIBGUESTFS_BACKEND_SETTINGS=force_tcg", "guestfish"]
+        try await checkProgram(guestfish + ["--", "sparse", folder + "/disk", "512M", ":", "run", ":"] + orders, seconds: 1_800)
 
         let disk = try await NewImageFile.make(path: folder + "/shown", byteCount: 512 << 20, calls: FileCalls(about: folder))
         try await DiskImage.open(folder + "/disk", unpackingIn: folder).write(to: disk)

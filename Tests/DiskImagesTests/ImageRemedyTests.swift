@@ -1,6 +1,6 @@
 import DiskImages
 import Foundation
-import Subprocess
+import TestSupport
 import Testing
 
 /// Goal: an administrator who follows an error gets the whole disk, and keeps the source.
@@ -16,11 +16,7 @@ import Testing
 
         @discardableResult
         func run(_ script: String, in directory: String? = nil) async throws -> String {
-            let result = try await Subprocess.run(
-                .name("sh"), arguments: ["-ec", "cd \"$0\"\n" + script, directory ?? path], output: .string(limit: 65_536),
-                error: .string(limit: 4_096))
-            try #require(result.terminationStatus.isSuccess, "\(script): \(result.standardError)")
-            return result.standardOutput
+            try await checkProgram(["sh", "-ec", "cd \"$0\"\n" + script, directory ?? path])
         }
 
         /// `base.raw` is the parent. `expected.raw` also has the write that `overwrite` makes in a child.

@@ -1,14 +1,13 @@
 import DiskImages
 import Foundation
+import TestSupport
 import Testing
 
 /// Images that are written: half of one is never taken for the whole, and a server that does not answer holds nobody up.
 @Suite struct NewImageFileTests {
     private static func withFolder(_ body: (String, FileCalls) async throws -> Void) async throws {
-        let folder = FileManager.default.temporaryDirectory.path + "/apus-new-image-\(UUID())"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await body(folder, FileCalls(about: folder))
+        let folder = try TemporaryPath.directory("new-image")
+        try await body(folder.path, FileCalls(about: folder.path))
     }
     private static func names(in folder: String) throws -> [String] { try FileManager.default.contentsOfDirectory(atPath: folder).sorted() }
 

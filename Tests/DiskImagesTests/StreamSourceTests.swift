@@ -1,6 +1,7 @@
 import DiskImages
 import Foundation
 import Subprocess
+import TestSupport
 import Testing
 
 @Suite("The source of a live restore")
@@ -22,21 +23,19 @@ struct StreamSourceTests {
 
     @Test("A read fails while the server is down, and does not succeed without data", .timeLimit(.minutes(3)))
     func serverDown() async throws {
-        let directory = "/tmp/apus-stream-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: directory) }
-        try Data().write(to: URL(filePath: directory + "/output"))
-        @Sendable func output() throws -> String { try String(contentsOfFile: directory + "/output", encoding: .utf8) }
+        let directory = try TemporaryPath.directory("stream", in: "/tmp")
+        try Data().write(to: URL(filePath: directory.path + "/output"))
+        @Sendable func output() throws -> String { try String(contentsOfFile: directory.path + "/output", encoding: .utf8) }
         try await withThrowingDiscardingTaskGroup { group in
             group.addTask {
                 try await ImageSocket.serve(
-                    MemoryDisk(byteCount: 1 << 20), at: directory + "/source", for: getuid(), offersBlockStatus: false
+                    MemoryDisk(byteCount: 1 << 20), at: directory.path + "/source", for: getuid(), offersBlockStatus: false
                 ) {
-                    while try !output().contains("return") { try await Task.sleep(for: .milliseconds(20)) }
+                    try await requireEventually(within: 120, every: 20) { try output().contains("return") }
                 }
             }
-            while !FileManager.default.fileExists(atPath: directory + "/source") { try await Task.sleep(for: .milliseconds(20)) }
-            _ = try await run(.name("timeout"), arguments: ["120", "bash", "-c", Self.script, directory], output: .discarded)
+            try await requireEventually(within: 120, every: 20) { FileManager.default.fileExists(atPath: directory.path + "/source") }
+            _ = try await run(.name("timeout"), arguments: ["120", "bash", "-c", Self.script, directory.path], output: .discarded)
         }
         let result = try output()
         #expect(result.contains("read failed"), "\(result)")

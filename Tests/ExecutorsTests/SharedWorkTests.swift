@@ -1,5 +1,6 @@
 import Executors
 import Synchronization
+import TestSupport
 import Testing
 
 /// Goal: one who gives up takes nothing from the others who wait for the same.
@@ -17,7 +18,8 @@ struct SharedWorkTests {
         {
             let number = log.begun.add(1, ordering: .relaxed).newValue
             do {
-                repeat { try await Task.sleep(for: .milliseconds(milliseconds)) } while log.isHeld.load(ordering: .relaxed)
+                try await Task.sleep(for: .milliseconds(milliseconds))
+                try await requireEventually(within: 60, every: 1) { !log.isHeld.load(ordering: .relaxed) }
             } catch {
                 log.cancelled.add(1, ordering: .relaxed)
                 throw error
@@ -33,7 +35,7 @@ struct SharedWorkTests {
         let work = Self.work(log, milliseconds: 1)
         let hasty = Task { try await shared.value(of: "echo", work) }
         let patient = Task { try await shared.value(of: "echo", work) }
-        while log.begun.load(ordering: .relaxed) == 0 { try await Task.sleep(for: .milliseconds(1)) }
+        try await requireEventually(within: 60, every: 1) { log.begun.load(ordering: .relaxed) > 0 }
         try await Task.sleep(for: .milliseconds(20))
         hasty.cancel()
         await #expect(throws: CancellationError.self) { try await hasty.value }
@@ -47,11 +49,11 @@ struct SharedWorkTests {
     func allGiveUp() async throws {
         let (shared, log) = (SharedWork<String>(), Log())
         let only = Task { try await shared.value(of: "echo", Self.work(log, milliseconds: 60_000)) }
-        while log.begun.load(ordering: .relaxed) == 0 { try await Task.sleep(for: .milliseconds(1)) }
+        try await requireEventually(within: 60, every: 1) { log.begun.load(ordering: .relaxed) > 0 }
         only.cancel()
         await #expect(throws: CancellationError.self) { try await only.value }
         #expect(try await shared.value(of: "echo", Self.work(log, milliseconds: 1)) as? Int == 2)
-        while log.cancelled.load(ordering: .relaxed) == 0 { try await Task.sleep(for: .milliseconds(1)) }
+        try await requireEventually(within: 60, every: 1) { log.cancelled.load(ordering: .relaxed) > 0 }
         #expect(log.cancelled.load(ordering: .relaxed) == 1)
     }
 
@@ -62,7 +64,7 @@ struct SharedWorkTests {
         await #expect(throws: Broken.self) { try await shared.value(of: "a") { throw Broken() } }
         await #expect(throws: Broken.self) { try await shared.value(of: "a") { 1 } }
         let waiting = Task { try await shared.value(of: "b", Self.work(log, milliseconds: 60_000)) }
-        while log.begun.load(ordering: .relaxed) == 0 { try await Task.sleep(for: .milliseconds(1)) }
+        try await requireEventually(within: 60, every: 1) { log.begun.load(ordering: .relaxed) > 0 }
         await shared.cancelAll()
         await #expect(throws: CancellationError.self) { try await waiting.value }
     }

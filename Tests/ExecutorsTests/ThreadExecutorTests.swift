@@ -1,6 +1,7 @@
 import Executors
 import Foundation
 import Synchronization
+import TestSupport
 import Testing
 
 /// Goal: work runs on one thread of its own, in order, and descriptors are watched beside it; nothing is called after its end.
@@ -139,9 +140,7 @@ struct ThreadExecutorTests {
             withExtendedLifetime(executor) {}
             #expect(alive.count == 1)
         }
-        let deadline = ContinuousClock.now + .seconds(20)
-        while try !threads(named: "apus-short").isEmpty, .now < deadline { try await Task.sleep(for: .milliseconds(20)) }
-        #expect(try threads(named: "apus-short").isEmpty)
+        try await expectEventually(within: 20, every: 20) { try threads(named: "apus-short").isEmpty }
     }
 
     private func threads(named name: String) throws -> [String] {

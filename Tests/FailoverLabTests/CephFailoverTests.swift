@@ -14,11 +14,7 @@ import Testing
 struct CephFailoverTests {
     @Test("A VM on Ceph migrates, fails over and returns to the fenced node", .timeLimit(.minutes(10)))
     func migrationAndFailover() async throws {
-        let prefix = labPrefix.own
-        try await TestLab.run(prefix: prefix) {
-            let (n1, n2) = (ClusterStage.n1, ClusterStage.n2)
-            let stage = try await ClusterStage.build(
-                prefix: prefix, nodes: 3, hasWitness: false, storage: .ceph, usesMigrationNetwork: true)
+        try await ClusterStage.run(nodes: 3, hasWitness: false, storage: .ceph, usesMigrationNetwork: true) { stage in
             try await stage.settle()
             try await GuestMachine.prepare(stage)
             try await stage.pauseExtraNodes()
@@ -43,14 +39,13 @@ struct CephFailoverTests {
             try await migrate(vm, to: n2)
             let journal = try await vm.journal()
             #expect(journal.good && journal.boots == 2, "\(journal)")
-            await stage.close()
         }
     }
 
     /// Migrates the VM from the other node, and waits until its guest writes on `node`.
     private func migrate(_ vm: GuestMachine, to node: NodeName) async throws {
         try #require(try await vm.settle().node == other(node))
-        let record = try await vm.record(of: vm.start(to: node), on: other(node))
+        let record = try await vm.record(of: vm.start(to: node))
         try #require(record.outcome == .completed, "\(record.message)")
         try #require(try await vm.settle().node == node)
         try await vm.awaitRecords(beyond: vm.lastRecord())

@@ -10,13 +10,9 @@ import Testing
 
 @Suite("Drains under adverse conditions", .serialized, .machinesWithDirectBoot, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct DrainTests {
-    private let n1 = ClusterStage.n1
-    private let n2 = ClusterStage.n2
-
     @Test("A node at full CPU load is drained live", .timeLimit(.minutes(6)))
     func fullLoad() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: n1)
+        let machine = try await MachinesTrait.machine(on: n1)
         var load: [RunningCommand] = []
         defer { for process in load { process.terminate() } }
         for _ in 0..<2 * ProcessInfo.processInfo.activeProcessorCount {
@@ -31,22 +27,19 @@ struct DrainTests {
 
     @Test("A drain fails after three live migrations, leaves the guest running, and succeeds when repeated", .timeLimit(.minutes(6)))
     func failedMigrations() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: n1)
+        let machine = try await MachinesTrait.machine(on: n1)
         let client = try machine.client(n1)
         let hold = try machine.stage.node(n1).runtimeFolder + "/hold"
         try FileManager.default.createDirectory(atPath: hold, withIntermediateDirectories: true)
         try Data().write(to: URL(filePath: hold + "/preparing"))
         async let first = drain(machine)
         for _ in 0..<3 {
-            var attempt: MigrationStatus?
-            _ = try await eventually(within: 60, every: 200) {
-                attempt = try await client.ownMigrations().first { $0.progress.phase == .preparing }
-                return attempt != nil
+            let attempt = try await waitForValue(within: 60, every: 200) {
+                try await client.ownMigrations().first { $0.progress.phase == .preparing }
             }
             let migration = try #require(attempt)
             _ = try await client.cancelMigration(of: machine.name)
-            #expect(try await machine.record(of: migration, on: n1).isRunning)
+            #expect(try await machine.record(of: migration).isRunning)
         }
         let failure = try await first
         #expect(failure.outcome == .failed && "\(failure)".contains("3 migrations of web1 failed."), "\(failure)")
@@ -57,13 +50,7 @@ struct DrainTests {
     }
 
     private func drain(_ machine: GuestMachine) async throws -> ClusterChange {
-        try await result(of: machine.client(n2).call(Endpoints.pauseNode, n1, body: PauseNodeRequest(drain: true)), machine)
-    }
-
-    private func result(of change: ClusterChange, _ machine: GuestMachine) async throws -> ClusterChange {
-        var last = change
-        for try await update in try await machine.client(n2).follow(Endpoints.followChange, change.id) { last = update }
-        return last
+        try await machine.client(n2).wait(for: machine.client(n2).call(Endpoints.pauseNode, n1, body: PauseNodeRequest(drain: true)))
     }
 
     /// Checks that the guest has reached n2 by live migration and still writes, then resumes n1.
@@ -74,6 +61,6 @@ struct DrainTests {
         #expect(try machine.bootCount(on: n2) == 0)
         #expect(try await machine.journal().good)
         let resume = try await machine.client(n2).call(Endpoints.resumeNode, n1, body: ResumeNodeRequest(failback: false))
-        #expect(try await result(of: resume, machine).outcome == .done)
+        #expect(try await machine.client(n2).wait(for: resume).outcome == .done)
     }
 }

@@ -14,15 +14,12 @@ extension FailoverTests {
     private func setBridge(_ name: NodeName, isThere: Bool, in stage: ClusterStage) async throws {
         let (before, after) = isThere ? ("gone0", "br0") : ("br0", "gone0")
         let script = "ip link set \(before) down && ip link set \(before) name \(after) && ip link set \(after) up"
-        let result = try await stage.node(name).exec(["sh", "-c", script])
-        try #require(result.isSuccess, "\(result)")
+        try await stage.node(name).check(["sh", "-c", script])
     }
 
     @Test("what a start needs is missing for longer than a few tries take: it is no crash, and the machine runs when it is back")
     func missingForAMoment() async throws {
-        let machine = try MachinesTrait.get()
-        let (n1, n2) = (ClusterStage.n1, ClusterStage.n2)
-        try await machine.bring(to: n1)
+        let machine = try await MachinesTrait.machine(on: n1)
         let process = try #require(try machine.processes(on: n1).first)
         try await setBridge(n1, isThere: false, in: machine.stage)
         kill(process, SIGKILL)
@@ -30,8 +27,7 @@ extension FailoverTests {
         let waiting = try #require(await machine.seen(from: n2))
         #expect(waiting.state != .crashed && waiting.note?.contains("The VM cannot be started: ") == true, "\(waiting)")
         try await setBridge(n1, isThere: true, in: machine.stage)
-        let runs = try await eventually(within: 30, every: 100) { await machine.seen(from: n1)?.state == .running }
-        if !runs { throw MissedDeadline(await machine.story()) }
+        try await machine.waitUntil(within: 30, every: 100) { await machine.seen(from: n1)?.state == .running }
         #expect(try await machine.settle().node == n1)
 
         // It does not come back: another node has the machine.
@@ -42,15 +38,12 @@ extension FailoverTests {
         try await setBridge(n1, isThere: true, in: machine.stage)
         if !leaves { throw MissedDeadline(await machine.story()) }
         #expect(try await machine.settle().node == n2)
-        let journal = try await machine.journal()
-        #expect(journal.good, "\(journal)")
+        try await machine.checkJournal()
     }
 
     @Test("QEMUs that do not answer are told, and hold up no other machine")
     func silentNeighbours() async throws {
-        let machine = try MachinesTrait.get()
-        let n1 = ClusterStage.n1
-        try await machine.bring(to: n1)
+        let machine = try await MachinesTrait.machine(on: n1)
         let silent = (4...7).map { GuestMachine(machine.stage, number: $0) }
         for other in silent {
             try await other.create(on: n1)
@@ -66,12 +59,10 @@ extension FailoverTests {
         let process = try #require(try machine.processes(on: n1).first)
         kill(process, SIGKILL)
         // Each is waited for 5 s, so one after the other would take 20 s.
-        let isBack = try await eventually(within: 15, every: 50) { try machine.processes(on: n1).contains { $0 != process } }
-        if !isBack { throw MissedDeadline(await machine.story()) }
+        try await machine.waitUntil(within: 15, every: 50) { try machine.processes(on: n1).contains { $0 != process } }
         for process in stopped { kill(process, SIGCONT) }
         for other in silent {
-            let answers = try await eventually(within: 60) { await other.seen(from: n1)?.state == .running }
-            if !answers { throw MissedDeadline(await other.story()) }
+            try await other.waitUntil(within: 60) { await other.seen(from: n1)?.state == .running }
             try await other.delete()
         }
     }
@@ -95,9 +86,7 @@ extension FailoverTests {
 
     @Test("a machine that is off at a node which may not run it is started at one that may")
     func startedElsewhere() async throws {
-        let machine = try MachinesTrait.get()
-        let (n1, n2) = (ClusterStage.n1, ClusterStage.n2)
-        try await machine.bring(to: n1)
+        let machine = try await MachinesTrait.machine(on: n1)
         let client = try machine.client(n1)
         _ = try await client.stopMachine(machine.name, force: true)
         _ = try await client.setPolicy(of: machine.name, MachinePolicy(possibleOwners: [n2]))
@@ -106,15 +95,12 @@ extension FailoverTests {
         #expect(try machine.processes(on: n1).isEmpty)
         _ = try await client.setPolicy(of: machine.name, MachinePolicy())
         // Whoever counts its boots after this finds none.
-        let boots = try await eventually(within: 60) { try machine.bootCount(on: n2) == 1 }
-        #expect(boots)
+        try await expectEventually(within: 60) { try machine.bootCount(on: n2) == 1 }
     }
 
     @Test("a draining that cannot end is given up at the node where it was ordered")
     func resumedWhileDraining() async throws {
-        let machine = try MachinesTrait.get()
-        let n1 = ClusterStage.n1
-        try await machine.bring(to: n1)
+        let machine = try await MachinesTrait.machine(on: n1)
         let client = try machine.client(n1)
         _ = try await client.setPolicy(of: machine.name, MachinePolicy(possibleOwners: [n1]))
         let refusal = await #expect(throws: APIError.self) {
@@ -123,7 +109,6 @@ extension FailoverTests {
         #expect(refusal?.code == .refused && refusal?.message.contains("only possible owner") == true, "\(String(describing: refusal))")
         _ = try await client.setPolicy(of: machine.name, MachinePolicy())
         // A drain waits for a paused node, which can be resumed at any time.
-        let n2 = ClusterStage.n2
         let paused = try await client.call(Endpoints.pauseNode, n2, body: PauseNodeRequest(drain: false))
         #expect(try await outcome(of: paused, at: n1).outcome == .done)
         let draining = try await client.call(Endpoints.pauseNode, n1, body: PauseNodeRequest(drain: true))

@@ -16,10 +16,7 @@ extension FailoverTests {
             let before = try survivor.logLines(with: "closed an iSCSI session of a failed node")
             try await victim.powerOff()
             try await waitForFailover(of: busy, to: survivor)
-            let hasClosed = try await eventually(within: 10) {
-                try survivor.logLines(with: "closed an iSCSI session of a failed node") > before
-            }
-            #expect(hasClosed)
+            try await expectEventually(within: 10) { try survivor.logLines(with: "closed an iSCSI session of a failed node") > before }
         }
     }
 
@@ -33,8 +30,7 @@ extension FailoverTests {
             let before = try survivor.logLines(with: "cannot close an iSCSI session")
             try await victim.powerOff()
             try #require(try await lab.san.exec(access + ["unbind"]).isSuccess)
-            let wasRefused = try await eventually(within: 60) { try survivor.logLines(with: "cannot close an iSCSI session") > before }
-            #expect(wasRefused)
+            try await expectEventually(within: 60) { try survivor.logLines(with: "cannot close an iSCSI session") > before }
             // The guest reports once a second, so the first report can be from before the reset.
             for _ in 1...3 { try await bystander.awaitRecords(beyond: bystander.lastRecord()) }
             #expect(
@@ -71,8 +67,7 @@ extension FailoverTests {
     }
 
     private func waitForFailover(of machine: GuestMachine, to node: LabNode) async throws {
-        let runs = try await eventually(within: 90) { try !machine.processes(on: node.name).isEmpty }
-        if !runs { throw MissedDeadline(await machine.story()) }
+        try await machine.waitUntil(within: 90) { try !machine.processes(on: node.name).isEmpty }
     }
 }
 

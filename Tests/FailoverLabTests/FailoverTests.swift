@@ -31,14 +31,13 @@ struct FailoverTests {
         let probe = try machine.stage.lab.client.start(
             [machine.stage.lab.tools.client, "udp", "10.77.0.2", "--interval-ms", "20"], seconds: 200)
         defer { probe.terminate() }
-        #expect(try await machine.record(of: machine.start(to: ClusterStage.n2), on: ClusterStage.n1).outcome == .completed)
+        #expect(try await machine.record(of: machine.start(to: ClusterStage.n2)).outcome == .completed)
         // The QEMU that it has left may still be there for a moment.
         let left = Set(try machine.processes(on: ClusterStage.n1))
         try await machine.stage.node(ClusterStage.n2).powerOff()
-        let runs = try await eventually(within: Self.untilStarted) {
+        try await machine.waitUntil(within: Self.untilStarted) {
             try !Set(machine.processes(on: ClusterStage.n1)).subtracting(left).isEmpty
         }
-        if !runs { throw MissedDeadline(await machine.story()) }
         try await machine.stage.node(ClusterStage.n2).powerOn()
         try await machine.stage.settle()
         #expect(try await machine.settle().node == ClusterStage.n1)
@@ -47,7 +46,7 @@ struct FailoverTests {
         let log = try String(contentsOfFile: machine.stage.node(ClusterStage.n1).serviceLog, encoding: .utf8)
         #expect(!log.contains("frame forwarding timed out"))
         try await machine.awaitRecords(beyond: machine.lastRecord())
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     @Test("a node is frozen and thaws after its machine has a new owner: not a byte of it lands", .timeLimit(.minutes(4)))
@@ -63,8 +62,7 @@ struct FailoverTests {
         let frozen = node.member.processes
         for process in frozen { kill(process, SIGSTOP) }
         defer { for process in frozen { kill(process, SIGCONT) } }
-        let runs = try await eventually(within: Self.untilStarted) { try !machine.processes(on: holder).isEmpty }
-        if !runs { throw MissedDeadline(await machine.story()) }
+        try await machine.waitUntil(within: Self.untilStarted) { try !machine.processes(on: holder).isEmpty }
         // The journal does not always show a missing fence, because a node that thaws can stop its guest before the next write.
         let remaining = try await lab.registeredKeys(seenFrom: survivor)
         #expect(keys.count == 2 && remaining.count == 1 && remaining.isSubset(of: keys), "The frozen node can still write.")
@@ -73,7 +71,7 @@ struct FailoverTests {
         for process in frozen { kill(process, SIGCONT) }
         try await machine.stage.settle()
         #expect(try await machine.settle().node == holder)
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     @Test("the data path is killed under a running machine, which only waits", .timeLimit(.minutes(5)))
@@ -89,14 +87,14 @@ struct FailoverTests {
         }
         #expect(try machine.processes(on: place) == process)
         #expect(await machine.seen(from: place)?.state == .running)
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     @Test("an image import and a VM creation succeed right after a restart of the data path", .timeLimit(.minutes(3)))
     func writeAfterDataPathRestart() async throws {
         let stage = try MachinesTrait.get().stage
         try await stage.settle()
-        let shell = ShellLab(lab: stage.lab, folder: "/var/lib/apus")
+        let shell = stage.shell
         for (index, node) in stage.lab.nodes.enumerated() {
             try await shell.run(
                 "head -c 1M /dev/urandom >early.img; echo '{name: early, memory: 64 MiB, disks: [{name: root}]}' >early.yaml", on: index)
@@ -142,8 +140,7 @@ struct FailoverTests {
 
     @Test("a node is drained: its machine leaves it alive, and nothing is placed there before it is resumed", .timeLimit(.minutes(4)))
     func drained() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: ClusterStage.n1)
+        let machine = try await MachinesTrait.machine(on: n1)
         try await RunWatcher.during(machine) { _ in
             let change = try await machine.client(ClusterStage.n2).call(
                 Endpoints.pauseNode, ClusterStage.n1, body: PauseNodeRequest(drain: true))
@@ -158,7 +155,7 @@ struct FailoverTests {
             Endpoints.resumeNode, ClusterStage.n1, body: ResumeNodeRequest(failback: true))
         #expect(try await outcome(of: change, at: ClusterStage.n1).outcome == .done)
         #expect(try await machine.settle().node == ClusterStage.n1, "It came back.")
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     @Test("a node alone loses its way to the SAN: its machine leaves it with its memory", .timeLimit(.minutes(4)))
@@ -169,27 +166,24 @@ struct FailoverTests {
         try await machine.bring(to: blind)
         let node = try machine.stage.node(blind)
         try await node.cut(.storage)
-        let hasMoved = try await eventually(within: 60, every: 200) {
+        try await machine.waitUntil(within: 60, every: 200) {
             try !machine.processes(on: holder).isEmpty && machine.processes(on: blind).isEmpty
         }
-        if !hasMoved { throw MissedDeadline(await machine.story()) }
         let before = try await machine.journal().last
         try await machine.awaitJournal(beyond: before)
         let bootsThere = try machine.bootCount(on: holder)
         #expect(bootsThere == 0, "its guest was booted anew")
         try await node.restore(.storage)
         // The request fails until the node has a new session.
-        let hasReconnected = try await eventually(within: 60) { (try? await machine.client(blind).disks())?.isEmpty == false }
-        #expect(hasReconnected)
+        try await expectEventually(within: 60) { (try? await machine.client(blind).disks())?.isEmpty == false }
         try await machine.stage.settle()
         #expect(try await machine.settle().node == holder)
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     @Test("the uplink of a node's bridge is dead: its machine goes, alive, to where the network is", .timeLimit(.minutes(4)))
     func lostUplink() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: ClusterStage.n2)
+        let machine = try await MachinesTrait.machine(on: n2)
         let node = try machine.stage.node(ClusterStage.n2)
         try await node.cut(.machine)
         let hasMoved = try await eventually(within: 60, every: 200) {
@@ -199,13 +193,12 @@ struct FailoverTests {
         if !hasMoved { throw MissedDeadline(await machine.story()) }
         #expect(try machine.bootCount(on: ClusterStage.n1) == 0, "its guest was booted anew")
         #expect(try await machine.settle().node == ClusterStage.n1)
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     @Test("a machine that is to stop when its node is drained is off meanwhile, and started when that is resumed", .timeLimit(.minutes(4)))
     func stopped() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: ClusterStage.n1)
+        let machine = try await MachinesTrait.machine(on: n1)
         let client = try machine.client(ClusterStage.n1)
         _ = try await client.setPolicy(of: machine.name, MachinePolicy(departure: .stop))
         let change = try await client.call(Endpoints.pauseNode, ClusterStage.n1, body: PauseNodeRequest(drain: true))
@@ -221,15 +214,14 @@ struct FailoverTests {
         try await client.call(Endpoints.resumeNode, ClusterStage.n1, body: ResumeNodeRequest(failback: false))
         #expect(try await machine.settle().node == ClusterStage.n1)
         _ = try await client.setPolicy(of: machine.name, MachinePolicy())
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     @Test(
         "a host goes off and no other takes its machine: the guest shuts down, and is started when the host is back",
         .timeLimit(.minutes(4)))
     func hostOff() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: ClusterStage.n2)
+        let machine = try await MachinesTrait.machine(on: n2)
         let client = try machine.client(ClusterStage.n1)
         let pause = try await client.call(Endpoints.pauseNode, ClusterStage.n1, body: PauseNodeRequest(drain: false))
         #expect(try await outcome(of: pause, at: ClusterStage.n1).outcome == .done)
@@ -243,7 +235,7 @@ struct FailoverTests {
         let nodes = try #require(await machine.stage.status(ClusterStage.n1)).nodes
         #expect(nodes.first { $0.name == ClusterStage.n2 }?.state == .up && nodes.first { $0.name == ClusterStage.n1 }?.state == .paused)
         try await client.call(Endpoints.resumeNode, ClusterStage.n1, body: ResumeNodeRequest(failback: false))
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     @Test(
@@ -262,13 +254,12 @@ struct FailoverTests {
         _ = try await machine.settle(within: 120)
         let nodes = try #require(await machine.stage.status(ClusterStage.n1)).nodes
         #expect(nodes.allSatisfy { $0.state == .up })
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     @Test("a machine of an older version runs on over its own sessions; its volume is reserved once it has moved", .timeLimit(.minutes(5)))
     func ownSessions() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: ClusterStage.n2)
+        let machine = try await MachinesTrait.machine(on: n2)
         let old = try await MachineWithOwnSessions(machine, on: ClusterStage.n2)
         for name in ClusterStage.nodes { try machine.stage.signal(name, SIGSTOP, "apusd") }
         // Those versions had no storage heartbeat. It would take the loss of the keys for a fence, and suspend the guest.
@@ -291,21 +282,12 @@ struct FailoverTests {
         #expect(try machine.processes(on: ClusterStage.n2) == process && reservations() == before)
 
         try await machine.bring(to: ClusterStage.n1)
-        let isReserved = try await eventually(within: 60) { try reservations() > before }
-        #expect(isReserved)
+        try await expectEventually(within: 60) { try reservations() > before }
         #expect(try machine.bootCount(on: ClusterStage.n1) == 0, "its guest was booted anew")
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     func outcome(of change: ClusterChange, at node: NodeName) async throws -> ClusterChange {
-        let machine = try MachinesTrait.get()
-        var last = change
-        for try await now in try await machine.client(node).follow(Endpoints.followChange, change.id) { last = now }
-        return last
-    }
-
-    private func checkJournal(_ machine: GuestMachine) async throws {
-        let journal = try await machine.journal()
-        #expect(journal.good, "\(journal)")
+        try await MachinesTrait.get().client(node).wait(for: change)
     }
 }

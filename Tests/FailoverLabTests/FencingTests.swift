@@ -19,15 +19,12 @@ struct FencingTests {
         "an array without reservations: lost nodes are switched off at a management board, reset themselves, or are off by an operator's word",
         .timeLimit(.minutes(6)))
     func otherLevels() async throws {
-        let prefix = labPrefix.own
-        try await TestLab.run(prefix: prefix) {
-            let stage = try await ClusterStage.build(prefix: prefix, nodes: 3, hasWitness: false) { try await Self.refuseReservations($0) }
+        try await ClusterStage.run(nodes: 3, hasWitness: false, prepare: Self.refuseReservations) { stage in
             try await GuestMachine.prepare(stage)
             let machine = GuestMachine(stage, number: 1)
             try await boardStory(stage, machine)
             try await watchdogStory(stage, machine)
             try await wordStory(stage, machine)
-            await stage.close()
         }
     }
 
@@ -52,14 +49,13 @@ struct FencingTests {
         try await client.call(Endpoints.fenceNode, Self.n2)
         let start = ContinuousClock.now
         var events: [ClusterEvent] = []
-        let isTold = try await eventually(within: 60, every: 200) {
+        try await expectEventually(within: 60, every: 200, "\(events.suffix(5))") {
             events = try await client.events(after: 0)
             return events.contains {
                 $0.sentence.hasPrefix("The VMs of n2 cannot fail over")
                     && $0.cause?.contains("apus node fencing n2 --test") == true
             }
         }
-        #expect(isTold, "\(events.suffix(5))")
         Timetable.note("told that it cannot be fenced", after: ContinuousClock.now - start)
         #expect(try victim.isRunning && machine.processes(on: Self.n1).isEmpty && machine.processes(on: Self.n3).isEmpty)
 
@@ -127,13 +123,11 @@ struct FencingTests {
 
         let known = try await client.events(after: 0).last?.id ?? 0
         try await stage.node(owner).powerOff()
-        let isTold = try await eventually(within: 60, every: 200) {
+        try await expectEventually(within: 60, every: 200) {
             try await client.events(after: known).contains { $0.sentence.hasPrefix("The VMs of \(owner) cannot fail over") }
         }
-        #expect(isTold)
         #expect(try stage.others(owner).allSatisfy { try machine.processes(on: $0).isEmpty })
-        var change = try await client.call(Endpoints.confirmNodeOff, owner)
-        for try await now in try await client.follow(Endpoints.followChange, change.id) { change = now }
+        let change = try await client.wait(for: client.call(Endpoints.confirmNodeOff, owner))
         #expect(change.outcome == .done, "\(change)")
         let runs = try await eventually(within: 60) { try stage.others(owner).contains { try !machine.processes(on: $0).isEmpty } }
         if !runs { throw MissedDeadline("It is not started: \(try await client.events(after: 0).suffix(5))") }

@@ -40,15 +40,11 @@ struct ForecastLabTests {
         }
     }
 
-    private let n1 = ClusterStage.n1
-    private let n2 = ClusterStage.n2
-
     @Test("What-if predicts the real failover", arguments: TestPart.of(Degradation.allCases))
     func predicts(_ degradation: Degradation) async throws {
         let count = degradation.nodeCount
         try await ClusterTrait(nodes: count, hasWitness: count != 3).provideScope(for: #require(Test.current), testCase: nil) {
-            let stage = try ClusterStage.get()
-            try await stage.settle()
+            let stage = try await ClusterStage.settled()
             try await stage.lab.makeVolume()
             // With two nodes, only the holder of the witness keeps quorum when the other node is isolated.
             let victim = count == 2 ? try await stage.holder() : n1
@@ -148,12 +144,11 @@ struct ForecastLabTests {
     ) async throws -> FailureForecast {
         let client = try stage.client(of: node).waiting(.seconds(60))
         var last: FailureForecast?
-        let isMet = try await eventually(within: 90, every: 500) {
+        try await requireEventually(within: 90, every: 500, "\(String(describing: last))") {
             let forecast = try await client.call(Endpoints.whatIf, body: WhatIfRequest(nodes: [node]))
             last = forecast
             return isExpected(forecast.machines)
         }
-        try #require(isMet, "\(String(describing: last))")
         return try #require(last)
     }
 
@@ -168,11 +163,10 @@ struct ForecastLabTests {
         if !hasQuorum { try await Task.sleep(for: .seconds(15)) }
         let client = try stage.client(of: observer).waiting(.seconds(60))
         var statuses: [VMStatus] = []
-        let isMet = try await eventually(within: 120, every: 500) {
+        try await expectEventually(within: 120, every: 500, "\(statuses.map { "\($0.machine.name) is \($0.state): \($0.note ?? "")" })") {
             statuses = try await client.machines()
             return statuses.map { $0.state == .running ? $0.owner : nil } == expected
         }
-        #expect(isMet, "\(statuses.map { "\($0.machine.name) is \($0.state): \($0.note ?? "")" })")
         // The leader assigns both VMs together, so a VM that stays down has kept its owner.
         #expect(statuses.map(\.owner) == expected.map { $0 ?? forecast.failedNodes.first })
         #expect(await stage.status(observer, within: .seconds(30))?.isOpen == hasQuorum)

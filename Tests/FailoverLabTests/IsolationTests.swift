@@ -39,8 +39,7 @@ struct IsolationTests {
         }
 
         func awaitFailover() async throws {
-            let hasStarted = try await eventually(within: 60, every: 10) { try !machine.processes(on: survivor).isEmpty }
-            if !hasStarted { throw MissedDeadline(await machine.story()) }
+            try await machine.waitUntil(within: 60, every: 10) { try !machine.processes(on: survivor).isEmpty }
         }
 
         /// Repairs everything, and checks where the VM runs and that its journal is intact.
@@ -48,8 +47,7 @@ struct IsolationTests {
             try await machine.makeWhole()
             #expect(try await machine.settle().node == node)
             try await machine.awaitRecords(beyond: machine.lastRecord())
-            let journal = try await machine.journal()
-            #expect(journal.good, "\(journal)")
+            try await machine.checkJournal()
         }
     }
 
@@ -61,14 +59,13 @@ struct IsolationTests {
             seen.count == 2 && seen.values.allSatisfy { $0.isOpen && $0.warnings.contains { $0.contains("first cluster network") } }
         }
         let client = try scene.machine.client(scene.survivor)
-        let answer = try await eventually(within: 60, every: 200) {
+        try await expectEventually(within: 60, every: 200) {
             for node in ClusterStage.nodes where try await scene.machine.client(node).nodes().contains(where: { $0.facts == nil }) {
                 return false
             }
             return true
         }
-        #expect(answer)
-        let record = try await scene.machine.record(of: scene.machine.start(to: scene.survivor), on: scene.victim.name)
+        let record = try await scene.machine.record(of: scene.machine.start(to: scene.survivor))
         #expect(record.outcome == .completed, "\(record.message)")
         #expect(try await client.events(after: 0).allSatisfy { $0.kind != .nodeFenced })
         try await scene.finish(on: scene.survivor)
@@ -86,7 +83,7 @@ struct IsolationTests {
             let migration = try await machine.start(to: scene.survivor, bandwidth: 8_000_000)
             try await scene.isolate()
             try await scene.stage.wait(untilIsolated: victim.name, seenFrom: victim.name)
-            let record = try await machine.record(of: migration, on: victim.name)
+            let record = try await machine.record(of: migration)
             // The transfer can time out before the node notices its isolation.
             #expect(record.outcome == .failed || record.message.hasPrefix("\(victim.name) lost quorum."), "\(record)")
             try scene.stage.signal(victim.name, SIGKILL, "apusd")
@@ -96,8 +93,7 @@ struct IsolationTests {
                 try await machine.client(victim.name).call(Endpoints.metrics).text.contains("apus_node_isolated{node=\"\(victim.name)\"} 1")
             )
             let client = try machine.client(scene.survivor)
-            var change = try await client.call(Endpoints.confirmNodeOff, victim.name)
-            for try await now in try await client.follow(Endpoints.followChange, change.id) { change = now }
+            let change = try await client.wait(for: client.call(Endpoints.confirmNodeOff, victim.name))
             #expect(change.outcome == .failed && change.message?.contains("storage heartbeat") == true, "\(change)")
             try await scene.finish(on: victim.name)
             #expect(watch.runs.count == 1 && watch.isRunning(on: victim.name), "The guest was interrupted: \(watch.runs)")
@@ -122,7 +118,7 @@ struct IsolationTests {
             var change = try await client.call(Endpoints.fenceNode, scene.victim.name)
             try await scene.awaitFailover()
             #expect(try await eventually(within: 10, every: 20) { !watch.isRunning(on: scene.victim.name) }, "\(watch.runs)")
-            for try await now in try await client.follow(Endpoints.followChange, change.id) { change = now }
+            change = try await client.wait(for: change)
             #expect(change.outcome == .done, "\(change)")
             try await scene.finish(on: scene.survivor)
         }
@@ -166,10 +162,9 @@ struct IsolationTests {
         let scene = try await Scene()
         try await scene.stage.setQuorum { ($0.tokenMilliseconds, $0.isolationLimitSeconds) = (2_000, 0) }
         for node in scene.stage.lab.nodes {
-            let isApplied = try await eventually(within: 30, every: 200) {
+            try await expectEventually(within: 30, every: 200) {
                 try await node.exec(["corosync-cmapctl", "-g", "runtime.config.totem.token"]).output.contains("= 2000")
             }
-            #expect(isApplied)
         }
         try await RunWatcher.during(scene.machine) { _ in
             for network in Self.links { try await scene.victim.cut(network) }

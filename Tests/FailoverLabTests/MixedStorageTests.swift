@@ -14,13 +14,9 @@ import Testing
     .serialized, .cluster(nodes: 3, hasWitness: false, storage: .mixed), .enabled(if: geteuid() == 0, "The lab needs root."),
     .tags(.failureDetection))
 struct MixedStorageTests {
-    private let n1 = ClusterStage.n1
-    private let n2 = ClusterStage.n2
-
     @Test("Ceph stalls, then the SAN stalls, and then VMs on both fail over", .timeLimit(.minutes(10)))
     func stalls() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         try await stage.pauseExtraNodes()
         try await stage.lab.makeVolume()
         try await stage.lab.makeVolume(lun: 3, label: "csv2")
@@ -51,18 +47,16 @@ struct MixedStorageTests {
 
         try await stage.powerOff([n2])
         for guest in guests {
-            let hasFailedOver = try await eventually(within: 90, every: 200) { try !guest.processes(on: n1).isEmpty }
-            if !hasFailedOver { throw MissedDeadline(await guest.story()) }
+            try await guest.waitUntil(within: 90, every: 200) { try !guest.processes(on: n1).isEmpty }
             try await guest.awaitRecords(beyond: guest.lastRecord())
-            let journal = try await guest.journal()
-            #expect(journal.good, "\(journal)")
+            try await guest.checkJournal()
         }
     }
 
     private func start(_ guest: GuestMachine, on volume: String) async throws {
-        let definition = VMDefinition(
-            name: guest.name, id: guest.id, memoryMiB: guest.memoryMiB, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-            firmware: try await guest.directBoot(), disks: [VMDisk(name: "root", byteCount: 64 << 20)],
+        let definition = VMDefinition.sample(
+            guest.name, id: guest.id, memoryMiB: guest.memoryMiB, firmware: try await guest.directBoot(),
+            disks: [VMDisk(name: "root", byteCount: 64 << 20)],
             interfaces: [VMInterface(name: "net0", mac: try #require(MACAddress(guest.mac)), bridge: "br0")])
         _ = try await guest.client(n2).createMachine(CreateMachineRequest(definition: definition, volume: volume))
         _ = try await guest.client(n2).startMachine(guest.name)
@@ -71,10 +65,9 @@ struct MixedStorageTests {
     /// Verifies that commands, VM starts and guest writes work on one volume while the other one is stalled.
     private func expectService(for guest: GuestMachine, on volume: String, whileStalled stalled: String) async throws {
         let shell = ShellLab(lab: guest.stage.lab, folder: "/var/lib/apus")
-        let isReported = try await eventually(within: 60, every: 500) {
+        try await requireEventually(within: 60, every: 500) {
             try await guest.client(n1).events(after: 0).contains { $0.sentence.contains("n2 cannot access the volume \(stalled)") }
         }
-        try #require(isReported)
         #expect(try await shell.run("apus disk list").contains(volume))
         // Without --volume, the cluster must choose the volume that responds.
         try await shell.run(

@@ -11,8 +11,6 @@ import Testing
 
 @Suite("Start order, what-if and balancing", .serialized, .tags(.failureDetection))
 struct PlacementLabTests {
-    private let n1 = ClusterStage.n1
-    private let n2 = ClusterStage.n2
     private let n3 = NodeName(unchecked: "n3")
 
     @Test("After a power cut of all nodes, a database starts only when its domain controller answers on another node")
@@ -161,7 +159,7 @@ struct PlacementLabTests {
 
     private func wait(for name: String, at client: NodeClient, until condition: (VMStatus) -> Bool) async throws {
         var last = ""
-        let isMet = try await eventually(within: 240, every: 500) {
+        try await requireEventually(within: 240, every: 500, "\(name): \(last)") {
             do {
                 let status = try await client.machine(VMName(name))
                 last = "\(status.state) on \(status.owner?.rawValue ?? "no node"): \(status.note ?? "")"
@@ -171,15 +169,13 @@ struct PlacementLabTests {
                 return false
             }
         }
-        try #require(isMet, "\(name): \(last)")
     }
 
     /// Each test has its own lab, because it leaves nodes off.
     private func withCluster(nodes: Int, _ body: @Sendable (ClusterStage, ShellLab) async throws -> Void) async throws {
-        try await ClusterTrait(nodes: nodes, hasWitness: nodes == 2).provideScope(for: #require(Test.current), testCase: nil) {
-            let stage = try ClusterStage.get()
+        try await ClusterStage.run(nodes: nodes, hasWitness: nodes == 2) { stage in
             try await stage.settle()
-            try await body(stage, ShellLab(lab: stage.lab, folder: "/var/lib/apus"))
+            try await body(stage, stage.shell)
         }
     }
 }

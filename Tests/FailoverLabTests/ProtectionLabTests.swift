@@ -10,9 +10,6 @@ import Testing
 
 @Suite("Protection events and exit codes", .serialized)
 struct ProtectionLabTests {
-    private let n1 = ClusterStage.n1
-    private let n2 = ClusterStage.n2
-
     @Test("The exit code, the status, the VM, the metrics and validation show the same result")
     func verdicts() async throws {
         try await withProtectedVM { stage, shell in
@@ -49,9 +46,8 @@ struct ProtectionLabTests {
     }
 
     private func withProtectedVM(_ body: @Sendable (ClusterStage, ShellLab) async throws -> Void) async throws {
-        try await ClusterTrait(nodes: 2, hasWitness: true).provideScope(for: #require(Test.current), testCase: nil) {
-            let stage = try ClusterStage.get()
-            let shell = ShellLab(lab: stage.lab, folder: "/var/lib/apus")
+        try await ClusterStage.run(nodes: 2, hasWitness: true) { stage in
+            let shell = stage.shell
             try await stage.settle()
             try await stage.lab.makeVolume()
             try await shell.run(
@@ -67,11 +63,10 @@ struct ProtectionLabTests {
 
     private func wait(forExitCode code: Int, in shell: ShellLab) async throws {
         var output = ""
-        let matches = try await eventually(within: 90, every: 500) {
+        try await requireEventually(within: 90, every: 500, "\(output)") {
             output = try await shell.run("apus cluster protection && echo exit 0 || echo exit $?")
             return output.contains("exit \(code)")
         }
-        try #require(matches, "\(output)")
     }
 
     private func wait(forEvents codes: [String], about kind: String, in stage: ClusterStage) async throws {

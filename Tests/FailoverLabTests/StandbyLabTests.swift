@@ -12,8 +12,6 @@ import Testing
 /// Goal: a standby whose resources exist, but do not work, does not count as protection. The VM `web` runs on n1.
 @Suite("The probes of a standby node", .serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct StandbyLabTests {
-    private let n1 = ClusterStage.n1
-    private let n2 = ClusterStage.n2
     private let createVM = """
         printf 'name: web\\nmemory: 64 MiB\\ndisks: [{ name: root, size: 8 MiB }]\\nnetworks: [{ name: lan, bridge: br0 }]\\n' >web.yaml
         apus vm create web.yaml; apus vm start web --on n1; apus vm set web prefer=n1,n2
@@ -23,7 +21,7 @@ struct StandbyLabTests {
     func twoNodes() async throws {
         try await ClusterTrait(nodes: 2, hasWitness: true).provideScope(for: #require(Test.current), testCase: nil) {
             let stage = try ClusterStage.get()
-            let shell = ShellLab(lab: stage.lab, folder: "/var/lib/apus")
+            let shell = stage.shell
             let array = BadArray()
             try await array.stand(before: stage.lab, only: n2)
             try await stage.settle()
@@ -94,20 +92,18 @@ struct StandbyLabTests {
             try await shell.lab.nodes[0].powerOff()
             let client = NodeClient(socketPath: shell.lab.nodes[2].apiSocket).waiting(.seconds(60))
             var statuses: [VMStatus] = []
-            let runs = try await eventually(within: 240, every: 1_000) {
+            try await expectEventually(within: 240, every: 1_000, "\(statuses.map { "\($0.state) \($0.note ?? "")" })") {
                 statuses = try await client.machines()
                 return statuses.contains { $0.state == .running && $0.owner?.rawValue == "n3" }
             }
-            #expect(runs, "\(statuses.map { "\($0.state) \($0.note ?? "")" })")
         }
     }
 
     private func wait(in shell: ShellLab, for texts: String..., command: String = "apus cluster protection") async throws {
         var output = ""
-        let matches = try await eventually(within: 180, every: 1_000) {
+        try await requireEventually(within: 180, every: 1_000, "\(texts): \(output)") {
             output = try await shell.run("\(command) && echo exit 0 || echo exit $?")
             return texts.allSatisfy { output.contains($0) }
         }
-        try #require(matches, "\(texts): \(output)")
     }
 }

@@ -14,9 +14,8 @@ import Testing
 struct StorageStallTests {
     /// A cluster that runs vm1 on n1, vm2 on n2 and vm3 on n3.
     private func prepare() async throws -> (stage: ClusterStage, shell: ShellLab) {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
-        let shell = ShellLab(lab: stage.lab, folder: "/var/lib/apus")
+        let stage = try await ClusterStage.settled()
+        let shell = stage.shell
         guard try await !shell.run("apus vm list").contains("vm1") else { return (stage, shell) }
         try await stage.lab.makeVolume()
         for number in 1...3 {
@@ -76,10 +75,7 @@ struct StorageStallTests {
             try await Task.sleep(for: .seconds(5))
         }
         let survivors = Array(stage.nodes.prefix(2))
-        let hasFailedOver = try await eventually(within: 90, every: 200) {
-            try survivors.contains { try !stage.node($0).processes(of: vm3).isEmpty }
-        }
-        #expect(hasFailedOver)
+        try await expectEventually(within: 90, every: 200) { try survivors.contains { try !stage.node($0).processes(of: vm3).isEmpty } }
         try await expectNoPause(on: survivors, stage)
         #expect(try await !shell.run("apus events").contains("--force"))
     }

@@ -1,7 +1,7 @@
 import ClusterModel
 import FenceAgents
 import Foundation
-import Subprocess
+import TestSupport
 import Testing
 
 /// Programs of ours in the place of Debian's: what goes in, what comes out, and that nothing stays behind.
@@ -12,13 +12,11 @@ struct FenceAgentTests {
 
     /// Runs a shell script as the agent `fence_test`.
     private func with(_ script: String, _ body: (FenceAgent, String) async throws -> Void) async throws {
-        let folder = FileManager.default.temporaryDirectory.path + "/fence-" + UUID().uuidString
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        let path = folder + "/fence_test"
+        let folder = try TemporaryPath.directory("fence")
+        let path = folder.path + "/fence_test"
         try "#!/bin/sh\ncd \(folder)\ncat >input\n\(script)\n".write(toFile: path, atomically: false, encoding: .utf8)
         try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: path)
-        try await body(FenceAgent("fence_test", folder: folder), folder)
+        try await body(FenceAgent("fence_test", folder: folder.path), folder.path)
     }
 
     @Test("It gets its options as lines of input, and nothing on its command line")
@@ -58,9 +56,9 @@ struct FenceAgentTests {
             let task = Task { try await agent.power(at: Self.device) }
             let files = [folder + "/self", folder + "/child"]
             var processes: [Int32] = []
-            while processes.count < 2 {
-                try await Task.sleep(for: .milliseconds(20))
+            try await requireEventually(within: 60, every: 20) {
                 processes = files.compactMap { try? String(contentsOfFile: $0, encoding: .utf8) }.compactMap { Int32($0.dropLast()) }
+                return processes.count == 2
             }
             task.cancel()
             await #expect(throws: FenceAgentError.self) { try await task.value }
@@ -77,12 +75,9 @@ struct FenceAgentTests {
     }
 
     private func isGone(_ process: Int32) async throws -> Bool {
-        for _ in 0..<100 {
-            let status = try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8)
-            guard let status, !status.contains(") Z ") else { return true }
-            try await Task.sleep(for: .milliseconds(20))
+        try await eventually(within: 4, every: 20) {
+            (try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8))?.contains(") Z ") ?? true
         }
-        return false
     }
 
     @Test("Debian's agent tells its options, and reaches an IPMI simulator")

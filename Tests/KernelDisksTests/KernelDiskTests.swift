@@ -1,18 +1,16 @@
 import Foundation
 import SCSI
+import TestSupport
 import Testing
 
 @testable import KernelDisks
 
 /// What the kernel shows of its devices, as a folder of files and links (sysfs(5)).
 private struct FakeSystem {
-    let path: String
+    private let directory = TemporaryPath("sysfs")
+    var path: String { directory.path }
 
-    init() throws {
-        path = FileManager.default.temporaryDirectory.appending(component: "apus-sysfs-\(UUID())").path
-        try FileManager.default.createDirectory(atPath: path + "/block", withIntermediateDirectories: true)
-    }
-    func remove() { try? FileManager.default.removeItem(atPath: path) }
+    init() throws { try FileManager.default.createDirectory(atPath: path + "/block", withIntermediateDirectories: true) }
 
     /// - Parameter place: What the device hangs on: `platform/host2/session1/target2:0:0/2:0:0:3`.
     func addDisk(_ name: String, at place: String, wwid: String) throws {
@@ -73,7 +71,6 @@ struct KernelDiskTests {
     @Test("The iSCSI sessions of a disk are read from sysfs, with the ISID that open-iscsi gives them")
     func iscsiSessions() throws {
         let system = try system()
-        defer { system.remove() }
         for (number, address, user) in [(1, "192.0.2.1", "apus"), (2, "2001:db8::1", "(null)")] {
             let attributes = [
                 "iscsi_session/session\(number)": [
@@ -98,7 +95,6 @@ struct KernelDiskTests {
     @Test("The state of each SCSI path and NVMe controller, and the read-only flag, are read from sysfs")
     func pathStates() throws {
         let system = try FakeSystem()
-        defer { system.remove() }
         try system.addDisk("sdb", at: "platform/host2/session1/target2:0:0/2:0:0:1", wwid: "naa.1")
         try system.addDisk("sdc", at: "platform/host3/session2/target3:0:0/3:0:0:1", wwid: "naa.1")
         try system.addMap("dm-0", id: "mpath-1", called: "mpatha", over: ["sdb", "sdc"])
@@ -118,7 +114,6 @@ struct KernelDiskTests {
     @Test("Paths are one disk above multipath; the host's own disks are none")
     func discovery() throws {
         let system = try system()
-        defer { system.remove() }
         let disks = KernelDisk.all(in: system.path)
         #expect(disks.map(\.device).sorted() == ["/dev/dm-1", "/dev/sdd"])
         let joined = try #require(disks.first { $0.map != nil })
@@ -129,7 +124,6 @@ struct KernelDiskTests {
     @Test("NVMe disks are found where a fabric is in between, and one disk whatever their paths")
     func nvme() throws {
         let system = try FakeSystem()
-        defer { system.remove() }
         try system.addSpace("nvme0n1", number: 1, wwid: "eui.0025388b710116a4", controllers: ["pcie"])
         try system.addSpace("nvme1n2", number: 2, wwid: "uuid.00000002-0000-4000-8000-000000000002", controllers: ["tcp", "tcp"])
         try system.addSpace("nvme1c1n2", number: 2, wwid: "uuid.00000002-0000-4000-8000-000000000002", controllers: ["tcp"])
@@ -142,7 +136,6 @@ struct KernelDiskTests {
     @Test("Two disks with one number at different arrays are told apart, and keep their numbers when one goes")
     func numbers() async throws {
         let system = try system()
-        defer { system.remove() }
         let transport = KernelTransport(system: system.path)
         let reply = try await transport.execute(.reportLUNs(), on: .zero, within: .seconds(30))
         #expect(try ReportedLUNs(parsing: reply.data).luns.map(\.number) == [3, 4])
@@ -160,7 +153,6 @@ struct KernelDiskTests {
     @Test("A disk that was found while its host started has the devices that came later")
     func latePaths() async throws {
         let system = try FakeSystem()
-        defer { system.remove() }
         let transport = KernelTransport(system: system.path)
         let lun = try #require(LogicalUnitNumber(3))
         try system.addDisk("sdb", at: "platform/host2/session1/target2:0:0/2:0:0:3", wwid: "naa.6001")
@@ -178,7 +170,6 @@ struct KernelDiskTests {
     @Test("A device whose name went to another disk gets no commands for the first, which stays known without any path")
     func reusedNames() async throws {
         let system = try system()
-        defer { system.remove() }
         let transport = KernelTransport(system: system.path)
         let (joined, single) = (try #require(LogicalUnitNumber(3)), try #require(LogicalUnitNumber(4)))
         _ = try await transport.execute(.reportLUNs(), on: .zero, within: .seconds(30))
@@ -204,7 +195,6 @@ struct KernelDiskTests {
     @Test("What is left of a machine's devices tells on which disk it lies, and how much has no answer")
     func remainders() throws {
         let system = try system()
-        defer { system.remove() }
         try system.addMap("dm-2", id: "APUS-apus-1-root", called: "apus-1-root", over: ["dm-1"])
         try system.setRequests("       1        3", of: "dm-2")
         try system.addMap("dm-3", id: "APUS-apus-2-root", called: "apus-2-root", over: ["sdd"])

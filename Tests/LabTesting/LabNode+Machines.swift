@@ -25,8 +25,7 @@ extension LabNode {
             exports=/run/apus/diskd/exports/$1.json
             [ ! -f "$exports" ] || sed -i -E 's/"user":[0-9]+,?//g; s/,}/}/g' "$exports"
             """#
-        let result = try await exec(["sh", "-euc", script, "\(machine)", id.uuidString.lowercased()])
-        guard result.isSuccess else { throw Unexpected("\(result)") }
+        try await check(["sh", "-euc", script, "\(machine)", id.uuidString.lowercased()])
     }
     /// The user, who may open the machine's taps although they are not its own here.
     public static let commonUser =

@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import Lab
 import Logging
@@ -98,7 +99,7 @@ public final class RunWatcher: Sendable {
     private func watch() async {
         await withTaskGroup(of: Void.self) { group in
             var watched: Set<Int32> = []
-            while !Task.isCancelled {
+            for await _ in ticks(every: .milliseconds(20), startsNow: true) {
                 for node in nodes {
                     for process in node.processes(of: machine) {
                         noteSuspension(of: process)
@@ -107,8 +108,6 @@ public final class RunWatcher: Sendable {
                         group.addTask { await self.watch(process, on: node) }
                     }
                 }
-                // Ends early when cancelled, which the loop's condition sees.
-                try? await Task.sleep(for: .milliseconds(20))
             }
         }
     }
@@ -145,7 +144,7 @@ public final class RunWatcher: Sendable {
     private func watch(_ process: Int32, on node: LabNode) async {
         var logger = Logger(label: "watcher")
         logger.logLevel = .critical
-        while !Task.isCancelled {
+        for await _ in ticks(every: .milliseconds(50), startsNow: true) {
             do {
                 let monitor = try await QMPClient.connect(
                     to: node.folder(of: name) + "/qmp-events.sock", within: .seconds(2), logger: logger)
@@ -169,7 +168,6 @@ public final class RunWatcher: Sendable {
             } catch {
                 // It may be stopped by a signal just now; an ended one is no process any more.
                 guard isThere(process, on: node) else { return end(process, at: Self.now) }
-                try? await Task.sleep(for: .milliseconds(50))
             }
         }
     }

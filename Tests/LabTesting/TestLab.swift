@@ -47,6 +47,18 @@ public final class TestLab: Sendable {
         return try outcome.get()
     }
 
+    /// Builds a lab for this process, runs `body` and removes the lab. By default, its nodes belong to no cluster.
+    public static func run<Value>(
+        prefix: String, nodes: Int, of kind: LabNodes = .unjoined, disks: [LabDisk] = LabDisk.standard, links: Int = 1,
+        storage: LabStorage = .iscsi, ceph: CephOptions = CephOptions(), tools: LabTools? = nil, _ body: (Lab) async throws -> Value
+    ) async throws -> Value {
+        let description = try LabDescription(
+            prefix: prefix, nodeCount: nodes, disks: disks, clusterLinks: links, owner: getpid(), storage: storage, ceph: ceph)
+        return try await run(prefix: prefix) {
+            try await body(LabBuilder(description, tools: tools ?? .find(), nodes: kind, serviceSeconds: 90).up())
+        }
+    }
+
     private func observingIssues<Value>(_ body: () async throws -> Value) async throws -> Value {
         guard let test = Test.current else { throw Unexpected("TestLab.run must be called from a test or a trait.") }
         let observer = IssueHandlingTrait.compactMapIssues { issue in

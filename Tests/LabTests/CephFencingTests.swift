@@ -1,6 +1,8 @@
 import ClusterModel
+import Executors
 import Foundation
 import Lab
+import LabTesting
 import Testing
 
 /// Runs `CephProbe`, which contains the steps and assertions, and delays the OSD maps when it requests that.
@@ -8,8 +10,7 @@ import Testing
 struct CephFencingTests {
     @Test("A fence holds with delayed OSD maps and an interrupted leader, and fails without its barrier", .timeLimit(.minutes(5)))
     func delayedMaps() async throws {
-        let executable = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-        let probe = (executable as NSString).deletingLastPathComponent + "/CephProbe"
+        let probe = buildDirectory + "/CephProbe"
         try await withLab(try LabDescription(prefix: "lcf", nodeCount: 1, storage: .ceph)) { lab in
             let ceph = try lab.ceph()
             let node = try lab.node("n1")
@@ -28,12 +29,11 @@ struct CephFencingTests {
     }
 
     private func serveRequests(in directory: String, _ ceph: LabCeph) async throws {
-        while true {
+        for await _ in ticks(every: .milliseconds(20), startsNow: true) {
             for request in ["hold", "release"] where FileManager.default.fileExists(atPath: directory + "/" + request) {
                 if request == "hold" { try await ceph.holdMaps() } else { try await ceph.releaseMaps() }
                 try FileManager.default.removeItem(atPath: directory + "/" + request)
             }
-            try await Task.sleep(for: .milliseconds(20))
         }
     }
 }

@@ -29,8 +29,7 @@ struct GuestTests {
 
             let last = report.last
             machine = try await Self.start(image, on: node, lab)
-            let goesOn = try await eventually(within: 60) { (Self.lastTold(machine) ?? 0) > last + 100 }
-            #expect(goesOn)
+            try await expectEventually(within: 60) { (Self.lastTold(machine) ?? 0) > last + 100 }
             try await Self.send("system_powerdown", to: machine)
             let ended = try await machine.process.result()
             #expect(ended.isSuccess, "\(ended)")
@@ -56,11 +55,10 @@ struct GuestTests {
             try await Self.probe(lab, address)
             let beforeReset = try #require(Self.lastTold(first))
             try await Self.send("system_reset", to: first)
-            let hasRebooted = try await eventually(within: 60) {
+            try await requireEventually(within: 60, "\(Self.text(first))") {
                 let boots = Self.text(first).components(separatedBy: "BOOTED")
                 return boots.count == 3 && boots[2].contains(/JOURNAL \d+\n/)
             }
-            try #require(hasRebooted, "\(Self.text(first))")
             try await Self.expectLimitedProbes(lab, of: first, at: address.v4)
             #expect(node.signal(SIGKILL, processesNamed: "qemu-system-x86_64") == 1)
             _ = try await first.process.result()
@@ -205,16 +203,8 @@ struct GuestTests {
 
     /// Sends a command to QEMU's monitor.
     private static func send(_ command: String, to machine: Machine) async throws {
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/usr/bin/perl")
-        process.arguments = [
-            "-MIO::Socket::UNIX", "-e",
-            #"my $s = IO::Socket::UNIX->new($ARGV[0]) or die; print $s "$ARGV[1]\n"; $s->flush; sleep 1"#,
-            machine.monitor, command,
-        ]
-        try process.run()
-        process.waitUntilExit()
-        #expect(process.terminationStatus == 0)
+        let script = #"my $s = IO::Socket::UNIX->new($ARGV[0]) or die; print $s "$ARGV[1]\n"; $s->flush; sleep 1"#
+        try await checkProgram(["perl", "-MIO::Socket::UNIX", "-e", script, machine.monitor, command])
     }
 
     /// Flips a bit in the record with this sequence.

@@ -1,5 +1,6 @@
 import Foundation
 import Lab
+import LabTesting
 import Testing
 
 /// What the journal reader must notice. The rings follow the description in `Tests/README.md`. `GuestTests` reads those of a guest.
@@ -99,11 +100,10 @@ struct JournalTests {
         var ring = Ring()
         ring.boot(1)
         test.damage(&ring)
-        let file = FileManager.default.temporaryDirectory.path + "/apus-journal-\(UUID().uuidString)"
-        defer { try? FileManager.default.removeItem(atPath: file) }
+        let file = TemporaryPath("journal")
         // Not at the beginning, so that the offset counts.
-        try Data([UInt8](repeating: 7, count: 1_024) + ring.bytes).write(to: URL(fileURLWithPath: file))
-        let report = try await JournalReport.read(file, offset: 1_024, byteCount: UInt64(ring.bytes.count), tools: try LabTools.find())
+        try Data([UInt8](repeating: 7, count: 1_024) + ring.bytes).write(to: URL(fileURLWithPath: file.path))
+        let report = try await JournalReport.read(file.path, offset: 1_024, byteCount: UInt64(ring.bytes.count), tools: try LabTools.find())
         #expect(report.good == test.isGood, "\(report)")
         #expect(report.missing == test.missing, "\(report)")
         #expect(report.duplicates == test.duplicates, "\(report)")
@@ -133,21 +133,19 @@ struct JournalTests {
         ring.write(10)
         ring.clock += 123_000_000
         ring.write(10)
-        let file = FileManager.default.temporaryDirectory.path + "/apus-journal-\(UUID().uuidString)"
-        defer { try? FileManager.default.removeItem(atPath: file) }
-        try Data(ring.bytes).write(to: URL(fileURLWithPath: file))
-        let report = try await JournalReport.read(file, offset: 0, byteCount: UInt64(ring.bytes.count), tools: try LabTools.find())
+        let file = TemporaryPath("journal")
+        try Data(ring.bytes).write(to: URL(fileURLWithPath: file.path))
+        let report = try await JournalReport.read(file.path, offset: 0, byteCount: UInt64(ring.bytes.count), tools: try LabTools.find())
         #expect(report.longestPauseMs == 133)
         #expect(report.first == 1 && report.last == 20 && report.records == 20 && report.boots == 1)
     }
 
     @Test("A file that ends inside the journal is an error that says where")
     func short() async throws {
-        let file = FileManager.default.temporaryDirectory.path + "/apus-journal-\(UUID().uuidString)"
-        defer { try? FileManager.default.removeItem(atPath: file) }
-        try Data([UInt8](repeating: 0, count: 2_000)).write(to: URL(fileURLWithPath: file))
+        let file = TemporaryPath("journal")
+        try Data([UInt8](repeating: 0, count: 2_000)).write(to: URL(fileURLWithPath: file.path))
         let error = await #expect(throws: LabError.self) {
-            try await JournalReport.read(file, offset: 512, byteCount: 4_096, tools: try LabTools.find())
+            try await JournalReport.read(file.path, offset: 512, byteCount: 4_096, tools: try LabTools.find())
         }
         #expect(error?.description.contains("ends at byte 2000") == true)
     }

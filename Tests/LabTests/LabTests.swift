@@ -2,7 +2,6 @@ import ClusterModel
 import Foundation
 import Lab
 import LabTesting
-import Subprocess
 import Testing
 
 /// Real namespaces, a real SAN. One at a time, so that a measurement is not disturbed by the test beside it.
@@ -147,10 +146,9 @@ struct LabTests {
         struct Measured: Decodable { var bitsPerSecond: Double }
         let address = try #require(try lab.node(receiver).address(on: network))
         let sink = try lab.node(receiver).start([lab.tools.client, "sink"], seconds: 30)
-        let isListening = try await eventually(within: 60) {
+        try await requireEventually(within: 60) {
             try await lab.node(receiver).exec(["ss", "-Hltn", "sport", "=", ":5001"]).output.contains("5001")
         }
-        try #require(isListening)
         let stream = try await lab.node(sender).exec([lab.tools.client, "stream", address, "--seconds", "2.5"])
         #expect(stream.isSuccess, "\(stream.errors)")
         let output = try await sink.result().output.split(separator: "\n").last ?? ""

@@ -22,10 +22,8 @@ struct NodeTests {
         """
 
     private static func withStandIn<Result>(_ text: String = standIn, _ body: (String) async throws -> Result) async throws -> Result {
-        let folder = FileManager.default.temporaryDirectory.path + "/apus-\(UUID().uuidString)"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: false)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        let path = folder + "/stand-in"
+        let folder = try TemporaryPath.directory("test")
+        let path = folder.path + "/stand-in"
         _ = FileManager.default.createFile(atPath: path, contents: Data(text.utf8), attributes: [.posixPermissions: 0o755])
         return try await body(path)
     }
@@ -82,10 +80,9 @@ struct NodeTests {
                 #expect(kept.output == "kept\n", "\(kept)")
                 #expect(try await !node.exec(["cat", "/run/apus/file"]).isSuccess)
                 #expect(try await !node.exec(["cat", "/dev/shm/ntp"]).isSuccess)
-                let answers = try await eventually(within: 60) {
+                try await expectEventually(within: 60) {
                     try await node.exec(["busybox", "ping", "-c", "1", "-W", "1", "10.71.0.2"]).isSuccess
                 }
-                #expect(answers)
                 #expect(try String(contentsOfFile: node.serviceLog, encoding: .utf8).hasPrefix(log))
                 await #expect(throws: LabError.self) { try await node.powerOn() }
             }

@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import MachineRules
+import TestSupport
 
 /// A machine and the nodes around it.
 enum Fixture {
@@ -13,10 +14,9 @@ enum Fixture {
     static let machine: VirtualMachine = {
         let disk = DiskID("t10.APUS-CSV1")
         return VirtualMachine(
-            definition: VMDefinition(
-                name: VMName(unchecked: "web"), id: UUID(uuid: (0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1)), memoryMiB: 512, vcpus: 1,
-                cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios, disks: [VMDisk(name: "root", byteCount: 1 << 30)],
-                interfaces: []),
+            definition: VMDefinition.sample(
+                "web", id: UUID(uuid: (0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1)), memoryMiB: 512,
+                disks: [VMDisk(name: "root", byteCount: 1 << 30)]),
             extents: ["root": Extent(disk: disk, byteOffset: 4 << 20, byteCount: 1 << 30)], firmwareVariables: nil,
             ownershipSlot: OwnershipSlot(disk: disk, index: 0))
     }()

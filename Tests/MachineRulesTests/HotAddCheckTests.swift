@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import MachineRules
+import TestSupport
 import Testing
 
 @Suite("Detection of additions that a guest ignores")
@@ -27,9 +28,7 @@ struct HotAddCheckTests {
 
     @Test("The balloon overrides the ACPI response")
     func memory() {
-        var definition = VMDefinition(
-            name: VMName(unchecked: "web"), id: UUID(), memoryMiB: 2_176, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-            firmware: .bios, disks: [], interfaces: [])
+        var definition = VMDefinition.sample("web", memoryMiB: 2_176)
         let cases: [(baseline: Int?, accepted: Int, guest: Int?, unused: Int)] = [
             (nil, 1_152, nil, 0), (nil, 1_024, nil, 128), (nil, 0, nil, 1_152), (nil, 0, 2_052, 0), (nil, 0, 900, 1_152),
             (900, 1_152, 900, 1_152), (900, 1_152, 1_924, 128), (900, 0, 2_052, 0), (900, 1_152, 2_034, 0), (900, 1_152, 1, 1_152),

@@ -2,6 +2,7 @@ import ClusterModel
 import Executors
 import Foundation
 import Logging
+import TestSupport
 import Testing
 
 @testable import Membership
@@ -12,19 +13,18 @@ import Testing
 /// services that stopped in such a moment hung, and with them the end of their cluster.
 @Suite("The end of a member", .timeLimit(.minutes(1)))
 struct MemberEndTests {
-    private final class Silence: MemberDelegate {
+    final class Silence: MemberDelegate {
         func standingChanged(_ standing: MembershipStanding, _ state: ClusterState) {}
         func openWitness(_ witness: Witness, cluster: UUID) async throws -> WitnessPort? { nil }
     }
 
     @Test("A change that it asked for itself, and that nobody answers, does not keep it")
     func endsWhileWaiting() async throws {
-        let folder = FileManager.default.temporaryDirectory.path + "/apus-member-\(UUID())"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
+        let folder = try TemporaryPath.directory("member")
         let (id, name) = (try #require(NodeID(rawValue: 1)), try NodeName("n1"))
         let member = try await ClusterMember(
-            settings: MemberSettings(cluster: UUID(), node: id, name: name, storeFolder: folder, corosyncFolder: folder), seed: nil,
+            settings: MemberSettings(cluster: UUID(), node: id, name: name, storeFolder: folder.path, corosyncFolder: folder.path),
+            seed: nil,
             delegate: Silence(), logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
 
         let (ended, end) = AsyncStream<Void>.makeStream()
@@ -42,7 +42,7 @@ struct MemberEndTests {
             }
             return nil
         }
-        while await !member.isAsked { try await Task.sleep(for: .milliseconds(5)) }
+        try await requireEventually(within: 120, every: 5) { await member.isAsked }
         run.cancel()
         // Nil when the time of the test is over.
         #expect(await ended.first { _ in true } != nil, "the member goes on")

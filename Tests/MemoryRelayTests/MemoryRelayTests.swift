@@ -31,6 +31,16 @@ struct MemoryRelayTests {
         return all
     }
 
+    /// Expects that two bytes and then the end of the stream arrive, and closes both sockets.
+    private static func transfer(from source: Int32, through stand: RelayStand) throws {
+        write([6, 7], to: source)
+        let destination = try #require(try stand.arrival())
+        #expect(read(2, from: destination) == [6, 7])
+        close(source)
+        #expect(read(1, from: destination).isEmpty)
+        close(destination)
+    }
+
     @Test("What one QEMU writes the other one reads, both ways, and the end comes last", arguments: [1, 2, 5])
     func bothWays(connections: Int) throws {
         let stand = try RelayStand()
@@ -67,12 +77,7 @@ struct MemoryRelayTests {
         let stand = try RelayStand()
         let receiver = try stand.receive()
         let (sender, source) = try stand.send(of: "renewed")
-        Self.write([6, 7], to: source)
-        let destination = try #require(try stand.arrival())
-        #expect(Self.read(2, from: destination) == [6, 7])
-        close(source)
-        #expect(Self.read(1, from: destination).isEmpty)
-        close(destination)
+        try Self.transfer(from: source, through: stand)
         #expect(try sender.result()?.get().problem == nil && receiver.result()?.get().problem == nil)
     }
 
@@ -86,12 +91,7 @@ struct MemoryRelayTests {
         #expect(Self.read(1, from: service) == [1])
         close(service)
         let source = try UnixSocket.open(path)
-        Self.write([6, 7], to: source)
-        let destination = try #require(try stand.arrival())
-        #expect(Self.read(2, from: destination) == [6, 7])
-        close(source)
-        #expect(Self.read(1, from: destination).isEmpty)
-        close(destination)
+        try Self.transfer(from: source, through: stand)
         #expect(try #require(sender.result()).get().problem == nil)
         #expect(try #require(receiver.result()).get().problem == nil)
     }

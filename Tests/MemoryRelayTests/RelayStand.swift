@@ -99,22 +99,20 @@ final class RelayStand {
 /// A relay on a thread of its own.
 final class RunningRelay: Sendable {
     private let ending = Mutex<Result<RelayReport, RelayError>?>(nil)
+    private let running = DispatchGroup()
 
     init(_ relay: MemoryRelay, listener: Int32) {
+        running.enter()
         Thread.detachNewThread { [self] in
             let result: Result<RelayReport, RelayError>
             do throws(RelayError) { result = .success(try relay.run(listener: listener)) } catch { result = .failure(error) }
             ending.withLock { $0 = result }
+            running.leave()
         }
     }
 
     /// nil when it goes on for longer.
     func result(within limit: Duration = .seconds(10)) -> Result<RelayReport, RelayError>? {
-        let end = ContinuousClock.now + limit
-        while ContinuousClock.now < end {
-            if let result = ending.withLock({ $0 }) { return result }
-            usleep(5_000)
-        }
-        return nil
+        running.wait(timeout: .now() + limit / .seconds(1)) == .success ? ending.withLock { $0 } : nil
     }
 }

@@ -1,16 +1,14 @@
 import ClusterModel
 import Foundation
 import MigrationRules
+import TestSupport
 import Testing
 
 /// Goal: the accelerator of the running VM decides where it can migrate, not the one that its node uses for new VMs.
 @Suite("Accelerators in the pre-flight check")
 struct AcceleratorPreflightTests {
     private static func node(_ name: String, _ acceleration: Acceleration, receives: [Acceleration]? = nil) -> NodeFacts {
-        var facts = NodeFacts(
-            node: NodeName(unchecked: name), apusVersion: "1", qemuVersion: "7", acceleration: acceleration, accelerationEvidence: "",
-            machineTypes: ["pc-q35-7.2"], cpuModels: ["Nehalem"], memoryTotalMiB: 8_000, memoryAvailableMiB: 8_000, bridges: [],
-            disks: [DiskID("d")], machinesRunning: 0, acceptsPostCopy: true)
+        var facts = NodeFacts.sample(name, acceleration: acceleration, totalMiB: 8_000, freeMiB: 8_000, disks: [DiskID("d")])
         facts.accelerations = receives
         return facts
     }
@@ -18,11 +16,8 @@ struct AcceleratorPreflightTests {
     private static func check(
         running: Acceleration, from source: NodeFacts, to destination: NodeFacts, isEnlarged: Bool = false
     ) -> [String] {
-        let definition = VMDefinition(
-            name: VMName(unchecked: "web"), id: UUID(), memoryMiB: 512, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-            firmware: .bios, disks: [], interfaces: [])
-        let machine = VirtualMachine(
-            definition: definition, extents: [:], firmwareVariables: nil, ownershipSlot: OwnershipSlot(disk: DiskID("d"), index: 0))
+        let definition = VMDefinition.sample("web", memoryMiB: 512)
+        let machine = VirtualMachine.sample(definition)
         return refusals(
             of: MigrationOrder(vm: machine.name, destination: destination.node, kind: .live),
             given: PreflightFacts(

@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import MigrationRules
+import TestSupport
 
 let n1 = NodeName(unchecked: "n1")
 let n2 = NodeName(unchecked: "n2")
@@ -18,9 +19,8 @@ func order(
 
 func machine(memoryMiB: Int = 512) -> VirtualMachine {
     VirtualMachine(
-        definition: VMDefinition(
-            name: web, id: UUID(uuidString: "8C1B4E0E-0000-4000-8000-000000000001") ?? UUID(), memoryMiB: memoryMiB, vcpus: 1,
-            cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
+        definition: VMDefinition.sample(
+            web, id: UUID(uuidString: "8C1B4E0E-0000-4000-8000-000000000001") ?? UUID(), memoryMiB: memoryMiB,
             disks: [VMDisk(name: "system", byteCount: 128 << 20)],
             interfaces: [VMInterface(name: "lan", mac: MACAddress("52:54:00:01:00:0a") ?? anyMAC, bridge: "br0")]),
         extents: ["system": Extent(disk: disk, byteOffset: 4 << 20, byteCount: 128 << 20)], firmwareVariables: nil,

@@ -21,11 +21,10 @@ extension MigrationTests {
                 try await Task.sleep(for: .milliseconds(300))
                 let service = try stage.node(before.node).member.processes(named: "apusd")
                 #expect(try stage.node(before.node).signal(signal, processesNamed: "apusd") == 1)
-                let isBack = try await eventually(within: 60) {
+                try await expectEventually(within: 60) {
                     let now = try stage.node(before.node).member.processes(named: "apusd")
                     return !now.isEmpty && now != service
                 }
-                #expect(isBack)
                 let after = try await machine.settle(within: 30)
                 let seen = try await probe.end()
                 #expect(after == before)
@@ -40,7 +39,7 @@ extension MigrationTests {
             arguments: TestPart.of(CrashPolicy.allCases, standard: { $0 == .restart }))
         func crash(policy: CrashPolicy) async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 13, onCrash: policy)
+            let machine = MovingMachine(stage, number: 13, onCrash: policy)
             try await machine.whileThere {
                 let before = try await machine.settle(within: 20)
                 let process = try #require(try machine.processes(on: before.node).first)
@@ -48,13 +47,11 @@ extension MigrationTests {
                 #expect(kill(process, SIGKILL) == 0)
                 switch policy {
                 case .restart:
-                    let isBack = try await eventually(within: 60) { await machine.status(on: before.node)?.processID != process }
-                    #expect(isBack)
+                    try await expectEventually(within: 60) { await machine.status(on: before.node)?.processID != process }
                     let after = try await machine.settle(within: MovingMachine.bootSeconds)
                     #expect(after == before)
                 case .stop:
-                    let isLeft = try await eventually(within: 60) { await machine.status(on: before.node)?.state == .crashed }
-                    if !isLeft { throw MissedDeadline(await machine.story()) }
+                    try await machine.waitUntil(within: 60) { await machine.status(on: before.node)?.state == .crashed }
                     #expect(try machine.processes(on: before.node).isEmpty)
                     // The operator has looked at it.
                     _ = try await machine.client().startMachine(machine.name)
@@ -68,14 +65,11 @@ extension MigrationTests {
         @Test("A guest that powers itself off is stopped, and stays so", .timeLimit(.minutes(4)))
         func shutdown() async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 14, guest: .linux)
+            let machine = MovingMachine(stage, number: 14, guest: .linux)
             try await machine.whileThere {
                 let place = try await machine.settle(within: 20)
                 try await machine.powerItselfOff(on: place.node)
-                let isStopped = try await eventually(within: 60) {
-                    try await machine.client().machine(machine.name).state == .stopped
-                }
-                if !isStopped { throw MissedDeadline(await machine.story()) }
+                try await machine.waitUntil(within: 60) { try await machine.client().machine(machine.name).state == .stopped }
                 #expect(try machine.processes(on: place.node).isEmpty)
             }
         }

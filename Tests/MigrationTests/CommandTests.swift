@@ -4,7 +4,7 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
-import Subprocess
+import Processes
 import Testing
 
 extension MigrationTests {
@@ -70,12 +70,8 @@ extension MigrationTests {
         /// Runs `apus` against n1.
         private static func apus(_ words: [String]) async throws -> (code: Int, text: String) {
             let lab = try Stage.get().lab
-            let program = (lab.tools.apusd as NSString).deletingLastPathComponent + "/apus"
-            let ended = try await Subprocess.run(
-                .name("timeout"), arguments: Arguments(["60", program] + words + ["--socket", lab.nodes[0].apiSocket]), input: .none,
-                output: .string(limit: 1 << 20), error: .string(limit: 1 << 20))
-            guard case .exited(let code) = ended.terminationStatus else { throw Unexpected("\(words): \(ended.terminationStatus)") }
-            return (Int(code), ended.standardOutput + ended.standardError)
+            let ended = try await runProgram([lab.tools.command] + words + ["--socket", lab.nodes[0].apiSocket], seconds: 60)
+            return (Int(ended.exitCode), ended.output + ended.errors)
         }
     }
 }

@@ -15,7 +15,7 @@ extension MigrationTests {
             .timeLimit(.minutes(4)))
         func restart() async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 21, guest: .linux)
+            let machine = MovingMachine(stage, number: 21, guest: .linux)
             try await machine.whileThere {
                 let first = try await machine.settle(within: 20)
                 let process = try #require(try machine.processes(on: first.node).first)
@@ -63,7 +63,7 @@ extension MigrationTests {
         @Test("A machine that an older version booted moves as it is, and gets all devices at its next start", .timeLimit(.minutes(4)))
         func olderLayout() async throws {
             let stage = try Stage.get()
-            var older = MovingMachine(lab: stage.lab, clients: stage.clients, number: 23)
+            var older = MovingMachine(stage, number: 23)
             older.change = { $0.pciLayout = .rootPorts }
             let machine = older
             try await machine.whileThere {
@@ -79,8 +79,7 @@ extension MigrationTests {
                 _ = try await machine.client().stopMachine(machine.name, force: true)
                 _ = try await machine.client().startMachine(machine.name)
                 #expect(try machine.processes(on: there.node).map(MovingMachine.isWatched) == [true])
-                let journal = try await machine.journal()
-                #expect(journal.good, "\(journal)")
+                try await machine.checkJournal()
             }
             try await machine.quiet()
         }
@@ -120,19 +119,15 @@ extension MigrationTests {
             .timeLimit(.minutes(4)))
         func stop() async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 22, guest: .linux, onCrash: .stop)
+            let machine = MovingMachine(stage, number: 22, guest: .linux, onCrash: .stop)
             try await machine.whileThere {
                 let place = try await machine.settle(within: 20)
                 let processes = try machine.processes(on: place.node)
                 try await machine.type("echo c >/proc/sysrq-trigger", on: place.node)
-                let isLeft = try await eventually(within: 60) { await machine.status(on: place.node)?.state == .crashed }
-                if !isLeft { throw MissedDeadline(await machine.story()) }
+                try await machine.waitUntil(within: 60) { await machine.status(on: place.node)?.state == .crashed }
                 let note = try #require(await machine.status(on: place.node)?.note)
                 #expect(note.contains("guest-panicked") && note.contains("apus vm start \(machine.name)"), "\(note)")
-                let isTold = try await eventually(within: 60) {
-                    try await machine.client().events(after: 0).contains { $0.cause == note }
-                }
-                #expect(isTold)
+                try await expectEventually(within: 60) { try await machine.client().events(after: 0).contains { $0.cause == note } }
                 #expect(try machine.processes(on: place.node) == processes)
 
                 // The operator has looked at it.

@@ -163,10 +163,9 @@ extension MigrationTests {
                     #expect(rest == end)
 
                     try await machine.quiet()
-                    let hasNoRelay = try await eventually(within: 90) {
+                    try await expectEventually(within: 90) {
                         stage.lab.nodes.allSatisfy { $0.member.processes(named: "apus-relay").isEmpty }
                     }
-                    #expect(hasNoRelay)
                     let retry = try await machine.migrate(to: other(end.node))
                     #expect(retry.outcome == .completed, "\(retry)")
                     let last = try await machine.settle(within: 20)
@@ -177,8 +176,7 @@ extension MigrationTests {
                 try? await test.fault.heal(stage, machine, source: source)
                 throw error
             }
-            let journal = try await machine.journal()
-            #expect(journal.good, "\(journal)")
+            try await machine.checkJournal()
         }
 
         private func check(_ expected: End, _ node: NodeName, source: NodeName, process: Int32, _ machine: MovingMachine) throws {

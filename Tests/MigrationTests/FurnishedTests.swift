@@ -16,7 +16,7 @@ extension MigrationTests {
         func moves() async throws {
             let stage = try Stage.get()
             let second = try #require(MACAddress("52:54:00:77:02:17"))
-            var machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 17, guest: .linux)
+            var machine = MovingMachine(stage, number: 17, guest: .linux)
             let own = [machine.address.v4, machine.address.v6].compactMap { IPNetwork($0) }
             machine.change = { definition in
                 definition.firmware = .uefi
@@ -27,7 +27,8 @@ extension MigrationTests {
             }
             try await stage.machine.quiet()
             let furnished = machine
-            try await stage.lab.guest().makeImage(at: stage.node(Stage.n1).runtimeFolder + "/uefi.img", options: [Stage.journal])
+            try await stage.lab.guest().makeImage(
+                at: stage.node(Stage.n1).runtimeFolder + "/uefi.img", options: [MovingMachine.journalOption])
             try await furnished.whileThere(image: "/run/apus/uefi.img") {
                 let began = try await furnished.client().machine(furnished.name).machine
                 #expect(began.extents.keys.sorted() == ["data", "root"] && began.firmwareVariables != nil)
@@ -64,8 +65,7 @@ extension MigrationTests {
             // The client would keep the previous MAC address in its ARP cache for up to 50 s.
             func isHeard(from mac: String) async throws -> Bool {
                 try await eventually(within: 60) {
-                    let flushed = try await machine.lab.client.exec(["ip", "neighbor", "flush", "to", machine.address.v4])
-                    guard flushed.isSuccess else { throw Unexpected("\(flushed)") }
+                    try await machine.lab.client.check(["ip", "neighbor", "flush", "to", machine.address.v4])
                     guard try await machine.answers() else { return false }
                     return try await machine.lab.client.exec(["ip", "neighbor", "show", "to", machine.address.v4]).output.contains(mac)
                 }
@@ -79,10 +79,9 @@ extension MigrationTests {
             let flushed = try await machine.lab.node(node.rawValue).exec(["nft", "flush", "ruleset"])
             #expect(flushed.isSuccess)
             // Other machines of the node have tables, too.
-            let isBack = try await eventually(within: 30) {
+            try await expectEventually(within: 30) {
                 try await machine.lab.node(node.rawValue).exec(["nft", "list", "ruleset"]).output.contains(machine.mac)
             }
-            #expect(isBack)
             #expect(try await !isHeard(within: 3))
             try await use(mac: machine.mac)
             #expect(try await isHeard(from: machine.mac))

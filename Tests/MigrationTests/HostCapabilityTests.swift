@@ -32,7 +32,7 @@ extension MigrationTests {
         func missingKVM() async throws {
             let stage = try Stage.get()
             try await stage.machine.bring(to: Stage.n1)
-            let other = MovingMachine(lab: stage.lab, clients: stage.clients, number: 33, memoryMiB: 64)
+            let other = MovingMachine(stage, number: 33, memoryMiB: 64)
             _ = try await other.client(Stage.n2).createMachine(CreateMachineRequest(definition: other.definition, image: nil))
             let file = try stage.node(Stage.n2).configurationFolder + "/node.yaml"
             let settings = try String(contentsOfFile: file, encoding: .utf8)

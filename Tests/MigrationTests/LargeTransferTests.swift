@@ -15,10 +15,9 @@ struct LargeTransferTests {
     @Test("A VM with a tracked 4 TiB disk is drained and migrates back with its bitmaps")
     func terabyteDisk() async throws {
         try await Stage.run(image: Stage.image) { stage in
-            let vm = MovingMachine(lab: stage.lab, clients: stage.clients, number: 34, memoryMiB: 2_048)
+            let vm = MovingMachine(stage, number: 34, memoryMiB: 2_048)
             func shell(_ script: String) async throws {
-                let result = try await stage.node(Stage.n1).exec(["sh", "-ec", script, stage.lab.tools.command], seconds: 240)
-                try #require(result.isSuccess, "\(result)")
+                try await stage.node(Stage.n1).check(["sh", "-ec", script, stage.lab.tools.command], seconds: 240)
             }
             let definition = "{ name: \(vm.name), memory: 2 GiB, disks: [{ name: root, size: 4 TiB, thin: true }] }"
             try await shell("echo '\(definition)' | $0 vm create -; $0 vm start \(vm.name)")
@@ -27,11 +26,10 @@ struct LargeTransferTests {
             for (name, size) in bitmaps { _ = try await execute(.bitmapAdd(name, to: "disk0", granularity: size), in: vm, on: source) }
             func check(on node: NodeName) async throws {
                 #expect(await vm.status(on: node)?.state == .running)
-                let hasBitmaps = try await eventually(within: 30) {
+                try await expectEventually(within: 30) {
                     let found = try await execute(.queryNamedBlockNodes, in: vm, on: node).flatMap { $0.bitmaps ?? [] }
                     return found.count == bitmaps.count && found.allSatisfy { $0.isRecording && bitmaps[$0.name ?? ""] == $0.granularity }
                 }
-                #expect(hasBitmaps)
             }
             try await shell("$0 node pause \(source) --drain")
             try await check(on: other(source))

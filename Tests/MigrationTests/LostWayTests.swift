@@ -23,7 +23,7 @@ extension MigrationTests {
         @Test("A thin disk is written by way of the new node, and nothing of it is missing there", .timeLimit(.minutes(4)))
         func thinDisk() async throws {
             let stage = try Stage.get()
-            var machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 21, guest: .linux)
+            var machine = MovingMachine(stage, number: 21, guest: .linux)
             machine.change = { $0.disks.append(VMDisk(name: "data", byteCount: 1 << 30, isThin: true)) }
             let node = try stage.node(Stage.n1)
             try await machine.whileThere {
@@ -40,12 +40,10 @@ extension MigrationTests {
                 #expect(try await machine.settle(within: 60).node == Stage.n2)
                 #expect(try machine.console(on: Stage.n2).text.contains("BOOTED") == false, "its guest was booted anew")
                 try await machine.type(Self.check, on: Stage.n2)
-                var answer: String?
-                _ = try await eventually(within: 60, every: 500) {
-                    answer = try machine.console(on: Stage.n2).text.split(whereSeparator: \.isNewline).map(String.init).last {
+                let answer = try await waitForValue(within: 60, every: 500) {
+                    try machine.console(on: Stage.n2).text.split(whereSeparator: \.isNewline).map(String.init).last {
                         $0.hasPrefix("LOST ")
                     }
-                    return answer != nil
                 }
                 let words = try #require(answer, "The guest does not answer.").split(separator: " ")
                 #expect(words[1] == "0" && (Int(words[3]) ?? 0) > 20, "\(words)")

@@ -17,7 +17,7 @@ extension MigrationTests {
         @Test("Nothing that the guest wrote is lost in passes, nor after an interruption", .timeLimit(.minutes(4)))
         func checkedMemory() async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 16, guest: .linux)
+            let machine = MovingMachine(stage, number: 16, guest: .linux)
             // What hides a lost write is that the processor forgets its translations. So no journal, each of whose writes switches to
             // another process, and no page table isolation, with which every interrupt does it (Nehalem has it otherwise).
             try await stage.lab.guest().makeImage(

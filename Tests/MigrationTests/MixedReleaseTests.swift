@@ -30,10 +30,7 @@ struct MixedReleaseTests {
     private func upgrade(_ stage: Stage, _ name: NodeName, to system: String) async throws {
         let (machine, node) = (stage.machine, try stage.node(name))
         let apus = URL(filePath: stage.lab.tools.apusd).deletingLastPathComponent().appending(path: "apus").path
-        func order(_ words: String...) async throws {
-            let result = try await stage.node(other(name)).exec([apus, "node"] + words, seconds: 120)
-            try #require(result.isSuccess, "\(result)")
-        }
+        func order(_ words: String...) async throws { try await stage.node(other(name)).check([apus, "node"] + words, seconds: 120) }
         try await machine.bring(to: name)
         try await unnoticed("\(name) gets Debian 13", stage, endingOn: name) {
             try await order("pause", name.rawValue, "--drain")
@@ -100,8 +97,7 @@ struct MixedReleaseTests {
         let machine = stage.machine
         try await machine.bring(to: name)
         try await stage.node(name).powerOff()
-        let isElsewhere = try await eventually(within: 90) { try await machine.runs(on: other(name)) }
-        if !isElsewhere { throw MissedDeadline(await machine.story()) }
+        try await machine.waitUntil(within: 90) { try await machine.runs(on: other(name)) }
         try await stage.node(name).powerOn()
         #expect(try await machine.ready().node == other(name))
         try await checkJournal(machine)

@@ -13,7 +13,7 @@ extension MigrationTests {
         @Test("Two starts at once: one starts it, the other changes nothing", .timeLimit(.minutes(4)))
         func twoStarts() async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 15)
+            let machine = MovingMachine(stage, number: 15)
             try await machine.createWithoutGuest()
             // At both nodes, and twice at one of them.
             let answers = await Self.atOnce([Stage.n1, Stage.n1, Stage.n2]) { try await machine.client($0).startMachine(machine.name) }
@@ -28,7 +28,7 @@ extension MigrationTests {
         @Test("A stop by force overtakes one that waits for the guest, and both succeed", .timeLimit(.minutes(4)))
         func forceOvertakes() async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 16)
+            let machine = MovingMachine(stage, number: 16)
             try await machine.createWithoutGuest()
             // Its firmware knows of no power button, so the first stop would fail after a minute.
             _ = try await machine.client().startMachine(machine.name)
@@ -46,7 +46,7 @@ extension MigrationTests {
         @Test("Starts, stops and moves at the same time end in one state that all agree on", .timeLimit(.minutes(4)))
         func mixed() async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 17)
+            let machine = MovingMachine(stage, number: 17)
             try await machine.createWithoutGuest()
             for _ in 0..<3 {
                 async let started = Self.atOnce(Stage.nodes) { try await machine.client($0).startMachine(machine.name) }
@@ -57,11 +57,10 @@ extension MigrationTests {
                 let state = try await machine.client().machine(machine.name)
                 // One that has moved leaves its old QEMU for as long as frames may arrive there.
                 var processes: [Int32] = []
-                let isAlone = try await eventually(within: 60) {
+                try await expectEventually(within: 60, "\(state.state) \(processes) \(answers)") {
                     processes = try Stage.nodes.flatMap { try machine.processes(on: $0) }
                     return processes.count == (state.state == .stopped ? 0 : 1)
                 }
-                #expect(isAlone, "\(state.state) \(processes) \(answers)")
                 guard let owner = state.owner else { throw Unexpected(await machine.story()) }
                 #expect(try Self.isToRun(machine, on: owner) == (state.state != .stopped), "\(answers)")
                 if state.state != .stopped { _ = try await machine.client().stopMachine(machine.name, force: true) }
@@ -74,7 +73,7 @@ extension MigrationTests {
             .enabled(if: Freezer.isThere, "Needs the freezer of control groups version 1."))
         func unkillable() async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 18)
+            let machine = MovingMachine(stage, number: 18)
             try await machine.createWithoutGuest()
             _ = try await machine.client().startMachine(machine.name)
             let process = try #require(try machine.processes(on: Stage.n1).first)
@@ -96,7 +95,7 @@ extension MigrationTests {
         @Test("Machines that leave a node at the same time keep to one bandwidth", .timeLimit(.minutes(4)))
         func sharedBandwidth() async throws {
             let stage = try Stage.get()
-            let machines = [19, 20].map { MovingMachine(lab: stage.lab, clients: stage.clients, number: $0, guest: .linux) }
+            let machines = [19, 20].map { MovingMachine(stage, number: $0, guest: .linux) }
             // Both guests boot first. One that has just started uses so little memory that its migration ends too early.
             try await machines[0].whileThere { try await machines[1].whileThere { try await checkSharedBandwidth(of: machines) } }
         }

@@ -28,9 +28,9 @@ extension MigrationTests {
                 ] as [([Fault], End)]))
         func postCopy(faults: [Fault], expected: End) async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 15, guest: .linux)
+            let machine = MovingMachine(stage, number: 15, guest: .linux)
             try await stage.lab.guest().makeImage(
-                at: stage.lab.node("n1").runtimeFolder + "/dirty.img", options: [Stage.journal, "apus.dirty=64:120"])
+                at: stage.lab.node("n1").runtimeFolder + "/dirty.img", options: [MovingMachine.journalOption, "apus.dirty=64:120"])
             try await stage.machine.quiet()
             try await machine.whileThere(image: "/run/apus/dirty.img") {
                 try await move(machine, stage, faults, expected)
@@ -60,10 +60,7 @@ extension MigrationTests {
                         try await fault.inject(stage, machine, source: Stage.n1)
                         guard fault != faults.last else { break }
                         // A service that was killed knows its QEMU again before the next thing fails.
-                        let isBack = try await eventually(within: 15) {
-                            await (try? machine.client().machine(machine.name))?.processID != nil
-                        }
-                        if !isBack { throw MissedDeadline(await machine.story()) }
+                        try await machine.waitUntil(within: 15) { await (try? machine.client().machine(machine.name))?.processID != nil }
                     }
                     if expected == .moved { try await stage.lab.limit(to: nil) }
                     let record = try await machine.record(of: migration, within: 80)
@@ -76,10 +73,7 @@ extension MigrationTests {
                         #expect(try machine.processes(on: Stage.n2) == [process])
                     case .lost:
                         #expect(record.outcome == .lost && record.message.contains("Its disks are intact."), "\(record)")
-                        let isReported = try await eventually(within: 60) {
-                            try await machine.client().machine(machine.name).state == .lost
-                        }
-                        if !isReported { throw MissedDeadline(await machine.story()) }
+                        try await machine.waitUntil(within: 60) { try await machine.client().machine(machine.name).state == .lost }
                         #expect(try Stage.nodes.allSatisfy { try machine.processes(on: $0).isEmpty })
                         _ = try await machine.client().startMachine(machine.name)
                         #expect(try await machine.settle(within: MovingMachine.bootSeconds).node == Stage.n2)

@@ -90,7 +90,7 @@ extension MigrationTests {
         @Test("A machine that is not running, or does not exist", .timeLimit(.minutes(4)))
         func notRunning() async throws {
             let stage = try Stage.get()
-            let stopped = MovingMachine(lab: stage.lab, clients: stage.clients, number: 11)
+            let stopped = MovingMachine(stage, number: 11)
             try await stopped.create()
             let error = await #expect(throws: APIError.self) { try await stopped.start(stopped.order(to: Stage.n2)) }
             #expect(
@@ -117,7 +117,7 @@ extension MigrationTests {
         @Test("A plan says no where the order does, with the same words", .timeLimit(.minutes(4)))
         func planned() async throws {
             let stage = try Stage.get()
-            var machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 21)
+            var machine = MovingMachine(stage, number: 21)
             // Only n1 has the file that it boots from: each node has a folder /run/apus of its own.
             let copy = try stage.node(Stage.n1).runtimeFolder + "/vmlinuz"
             try FileManager.default.copyItem(atPath: try await MinimalGuest.build(stage.lab.tools).kernel, toPath: copy)
@@ -143,10 +143,9 @@ extension MigrationTests {
             let n2 = try Stage.get().lab.node("n2")
             try await Self.refused(.refused, "n2 cannot access shared disk") { machine in
                 try await n2.cut(.storage)
-                let isGone = try await eventually(within: 45, every: 200) {
+                try await expectEventually(within: 45, every: 200) {
                     try await machine.client().nodes().first { $0.name == Stage.n2 }?.facts?.disks == []
                 }
-                #expect(isGone)
                 return machine.order(to: Stage.n2)
             } afterwards: {
                 try await n2.restore(.storage)
@@ -168,11 +167,10 @@ extension MigrationTests {
                 try #require(fewer != facts)
                 try fewer.write(toFile: file, atomically: false, encoding: .utf8)
                 #expect(n2.signal(SIGTERM, processesNamed: "apusd") == 1)
-                let isBack = try await eventually(within: 60, every: 100) {
+                try await expectEventually(within: 60, every: 100) {
                     guard let facts = try? await machine.client(Stage.n2).facts() else { return false }
                     return !facts.cpuModels.contains(offer) && !facts.machineTypes.contains(offer)
                 }
-                #expect(isBack)
                 try await machine.quiet()
                 return machine.order(to: Stage.n2)
             } afterwards: {
@@ -185,10 +183,7 @@ extension MigrationTests {
         @Test("The destination has not the memory", .timeLimit(.minutes(4)))
         func noMemory() async throws {
             let n2 = try Stage.get().node(Stage.n2)
-            func run(_ script: String) async throws {
-                let result = try await n2.exec(["sh", "-ec", script])
-                try #require(result.isSuccess, "\(result)")
-            }
+            func run(_ script: String) async throws { try await n2.check(["sh", "-ec", script]) }
             try await Self.refused(.refused, "MiB of memory free, but web10 needs 256 MiB and 128 MiB are reserved") { machine in
                 // The node has its own mount namespace, so the result does not depend on the host's free memory.
                 try await run("sed 's/^MemAvailable:.*/MemAvailable: 102400 kB/' /proc/meminfo >/run/meminfo")
@@ -208,11 +203,10 @@ extension MigrationTests {
                 try await n2.powerOff()
                 // It was there a moment ago: first the cluster notices.
                 let client = try stage.client(of: Stage.n1)
-                let goesOn = try await eventually(within: 45, every: 200) {
+                try await expectEventually(within: 45, every: 200) {
                     guard let status = try? await client.clusterStatus() else { return false }
                     return status.isOpen && status.nodes.contains { $0.name == Stage.n2 && !$0.isPresent }
                 }
-                #expect(goesOn)
                 return $0.order(to: Stage.n2)
             } afterwards: {
                 try await n2.powerOn()
@@ -238,7 +232,7 @@ extension MigrationTests {
             if !isBusy { try await machine.bring(to: Stage.n1) }
             let epoch = try await machine.client().machine(machine.name).epoch
             let process = try machine.processes(on: Stage.n1)
-            do {
+            try await withCleanup {
                 let order = try await prepare(machine)
                 let error = await #expect(throws: APIError.self) { try await machine.client().startMigration(order) }
                 #expect(error?.code == code && error?.message.contains(sentence) == true, "\(String(describing: error))")
@@ -247,11 +241,9 @@ extension MigrationTests {
                 #expect(try machine.processes(on: Stage.n2).isEmpty)
                 let status = try await machine.client().machine(machine.name)
                 #expect(status.epoch == epoch && status.owner == Stage.n1, "\(status)")
-            } catch {
+            } cleanup: {
                 try await afterwards()
-                throw error
             }
-            try await afterwards()
         }
     }
 }

@@ -14,7 +14,7 @@ extension MigrationTests {
         func refusedWrites() async throws {
             let stage = try Stage.get()
             let array = MoodyArray(stage, node: Stage.n1)
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 19)
+            let machine = MovingMachine(stage, number: 19)
             try await array.during {
                 try await machine.whileThere {
                     let before = try await machine.settle(within: 20)
@@ -40,7 +40,7 @@ extension MigrationTests {
         @Test("A guest that switches itself off while it is copied is stopped, and can be started", .timeLimit(.minutes(4)))
         func offWhileCopied() async throws {
             let stage = try Stage.get()
-            let machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 20, guest: .linux)
+            let machine = MovingMachine(stage, number: 20, guest: .linux)
             try await machine.whileThere {
                 _ = try await machine.settle(within: 20)
                 // Slow enough that it is still being copied when the guest has heard.
@@ -103,19 +103,13 @@ private final class MoodyArray {
 
     func during(_ body: () async throws -> Void) async throws {
         try await refuse(Self.nothing)
-        do {
+        try await withCleanup {
             try await turn(from: Self.own, to: Self.relayed)
             try await body()
-        } catch {
-            try await end()
-            throw error
+        } cleanup: {
+            try await turn(from: Self.relayed, to: Self.own)
+            relay?.terminate()
         }
-        try await end()
-    }
-
-    private func end() async throws {
-        try await turn(from: Self.relayed, to: Self.own)
-        relay?.terminate()
     }
 
     /// Connections are made anew, and none of them knows these SCSI commands.
@@ -129,17 +123,7 @@ private final class MoodyArray {
 
     /// Lets the node find the SAN somewhere else, and waits until it does.
     private func turn(from old: String, to new: String) async throws {
-        let node = try stage.node(node)
-        let file = node.configurationFolder + "/node.yaml"
-        let text = try String(contentsOfFile: file, encoding: .utf8)
-        try text.replacingOccurrences(of: old, with: new).write(toFile: file, atomically: false, encoding: .utf8)
-        let before = node.member.processes(named: "apusd")
-        node.signal(SIGTERM, processesNamed: "apusd")
-        let isBack = try await eventually(within: 60) {
-            let now = node.member.processes(named: "apusd")
-            return !now.isEmpty && Set(now).isDisjoint(with: before)
-        }
-        try #require(isBack)
+        try await stage.node(node).reconfigure { $0.replacing(old, with: new) }
         try await stage.machine.quiet()
     }
 }

@@ -79,8 +79,7 @@ extension MigrationTests {
             func setLearning(_ value: String) async throws {
                 let script =
                     "bridge link set dev \(other(source))-machine learning $0; bridge link set dev \(source)-machine bcast_flood $0 mcast_flood $0"
-                let result = try await stage.lab.switches.exec(["sh", "-ec", script, value])
-                try #require(result.isSuccess, "\(result)")
+                try await stage.lab.switches.check(["sh", "-ec", script, value])
             }
             try await withoutLoss(machine) {
                 try await setLearning("off")
@@ -95,7 +94,7 @@ extension MigrationTests {
         @Test("An adapter with two queues loses no frame, and uses both again after a migration or a restart of the service")
         func queues() async throws {
             let stage = try Stage.get()
-            var changed = MovingMachine(lab: stage.lab, clients: stage.clients, number: 31, guest: .linux)
+            var changed = MovingMachine(stage, number: 31, guest: .linux)
             changed.change = { ($0.vcpus, $0.interfaces[0].queues) = (2, 2) }
             let machine = changed
             try await machine.whileThere {
@@ -123,7 +122,7 @@ extension MigrationTests {
         func adapters(model: AdapterModel) async throws {
             let stage = try Stage.get()
             let firmware = try await stage.lab.guest(drivers: .all).directBoot(options: [])
-            var changed = MovingMachine(lab: stage.lab, clients: stage.clients, number: 57, guest: .linux)
+            var changed = MovingMachine(stage, number: 57, guest: .linux)
             changed.change = { ($0.firmware, $0.interfaces[0].effectiveModel) = (firmware, model) }
             let machine = changed
             try await machine.whileThere {
@@ -159,7 +158,7 @@ extension MigrationTests {
         @Test("A thin disk grows before a long migration")
         func thinDisk() async throws {
             let stage = try Stage.get()
-            var machine = MovingMachine(lab: stage.lab, clients: stage.clients, number: 32, guest: .linux)
+            var machine = MovingMachine(stage, number: 32, guest: .linux)
             machine.change = { $0.disks.append(VMDisk(name: "data", byteCount: 512 << 20, isThin: true)) }
             try await machine.whileThere {
                 let source = try await machine.ready().node

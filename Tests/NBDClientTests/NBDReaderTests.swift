@@ -1,6 +1,7 @@
 import Foundation
 import NBDClient
 import Processes
+import TestSupport
 import Testing
 
 /// The reader against `qemu-nbd`.
@@ -14,9 +15,7 @@ import Testing
     private static let farOffset: UInt64 = 3 << 40
 
     private func withExport(_ body: (Export) throws -> Void) async throws {
-        let directory = NSTemporaryDirectory() + "apus-nbd-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let directory = try TemporaryPath.directory("nbd")
         let script = """
             cd \(directory)
             qemu-img create -q -f qcow2 disk 4T
@@ -27,10 +26,10 @@ import Testing
             """
         let result = try await Program(["sh", "-ec", script], timeout: .seconds(60)).run()
         try #require(result.isSuccess, "\(result.text)")
-        let text = try String(contentsOfFile: directory + "/pid", encoding: .utf8)
+        let text = try String(contentsOfFile: directory.path + "/pid", encoding: .utf8)
         let server = try #require(pid_t(text.trimmingCharacters(in: .newlines)))
         defer { kill(server, SIGKILL) }
-        try body(Export(socket: directory + "/socket", server: server))
+        try body(Export(socket: directory.path + "/socket", server: server))
     }
 
     private func read(_ reader: NBDReader, at offset: UInt64, count: Int) throws -> [UInt8] {

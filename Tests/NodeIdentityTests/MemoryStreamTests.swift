@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import NodeIdentity
@@ -28,7 +29,7 @@ struct MemoryStreamTests {
         Case(name: "no name is checked but the address", hostName: "", refusal: "does not match the hostname 127.0.0.1"),
     ]
 
-    @Test("Both ends prove who they are, or nothing is sent", arguments: cases) func stream(_ test: Case) throws {
+    @Test("Both ends prove who they are, or nothing is sent", arguments: cases) func stream(_ test: Case) async throws {
         let folder = try TemporaryFolder()
         // QEMU looks at the clock itself.
         let now = Date()
@@ -57,20 +58,19 @@ struct MemoryStreamTests {
         try source.execute("migrate", ["uri": "tcp:127.0.0.1:\(port)"])
 
         var state: [String: Any] = [:]
-        let deadline = Date(timeIntervalSinceNow: 20)
-        repeat {
+        try await requireEventually(within: 20, every: 10, "\(state)") {
             state = try source.execute("query-migrate")
-            if let status = state["status"] as? String, ["completed", "failed"].contains(status) { break }
-            usleep(10_000)
-        } while Date() < deadline
+            return ["completed", "failed"].contains(state["status"] as? String)
+        }
         if let refusal = test.refusal {
             #expect(state["status"] as? String == "failed")
             #expect((state["error-desc"] as? String)?.contains(refusal) == true, "\(state)")
         } else {
             #expect(state["status"] as? String == "completed", "\(state)")
             // The source completes when it has sent the stream, which the destination can still be loading.
-            while Date() < deadline, try destination.execute("query-status")["status"] as? String == "inmigrate" { usleep(10_000) }
-            #expect(try destination.execute("query-status")["status"] as? String != "inmigrate")
+            try await expectEventually(within: 20, every: 10) {
+                try destination.execute("query-status")["status"] as? String != "inmigrate"
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 import Foundation
-import Subprocess
+import Processes
+import TestSupport
 import Testing
 
 @testable import NodeIdentity
@@ -8,9 +9,8 @@ import Testing
 @Suite("OpenSSL's view of the certificates")
 struct OpenSSLTests {
     private func openssl(_ arguments: [String]) async throws -> (isGood: Bool, text: String) {
-        let result = try await run(
-            .name("openssl"), arguments: Arguments(arguments), output: .string(limit: 65_536), error: .string(limit: 65_536))
-        return (result.terminationStatus.isSuccess, result.standardOutput + result.standardError)
+        let result = try await runProgram(["openssl"] + arguments)
+        return (result.isSuccess, result.output + result.errors)
     }
 
     @Test(

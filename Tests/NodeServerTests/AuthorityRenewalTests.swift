@@ -3,6 +3,7 @@ import ClusterModel
 import Foundation
 import NodeClient
 import NodeIdentity
+import TestSupport
 import Testing
 
 /// Goal: while the nodes of a cluster go from one authority to the next, each calls each, and people who trust the old one go on.
@@ -11,8 +12,7 @@ struct AuthorityRenewalTests {
     @Test(
         "Nodes with certificates of different generations call each other, and curl with the first authority's file", arguments: [0, 1, 3])
     func generations(server: Int) async throws {
-        let folder = try RunningServer.makeFolder()
-        defer { try? FileManager.default.removeItem(atPath: folder) }
+        let folder = try TemporaryPath.directory("api", in: "/tmp")
         let now = Date()
         var authority = try CertificateAuthority.create(cluster: "ours", now: now)
         for generation in 0...3 {
@@ -32,8 +32,9 @@ struct AuthorityRenewalTests {
             let (status, text) = await CommandRun.run(
                 "/usr/bin/curl",
                 [
-                    "-sS", "--max-time", "5", "--cacert", folder + "/n1-0/ca-cert.pem", "--cert", folder + "/n2-0/node-cert.pem", "--key",
-                    folder + "/n2-0/node-key.pem", "https://127.0.0.1:\(port)/v1/nodes",
+                    "-sS", "--max-time", "5", "--cacert", folder.path + "/n1-0/ca-cert.pem", "--cert", folder.path + "/n2-0/node-cert.pem",
+                    "--key",
+                    folder.path + "/n2-0/node-key.pem", "https://127.0.0.1:\(port)/v1/nodes",
                 ])
             #expect(status == 0, "\(text)")
         }

@@ -1,7 +1,9 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import NodeServer
+import TestSupport
 import Testing
 
 @Suite("The apus command", .serialized, .timeLimit(.minutes(1)))
@@ -211,7 +213,7 @@ struct CommandLineTests {
         async let run = CommandRun.shell("(\(wait); kill -INT $$; rm \(trigger)) & exec \(command)", socket: server.socketPath)
         try await server.node.waitForHeldCall()
         try Data().write(to: URL(filePath: trigger))
-        while FileManager.default.fileExists(atPath: trigger) { try await Task.sleep(for: .milliseconds(5)) }
+        try await requireEventually(within: 120, every: 5) { !FileManager.default.fileExists(atPath: trigger) }
         // The command normally handles the signal during this pause. The result is the same if it does so later.
         try await Task.sleep(for: .milliseconds(300))
         await server.node.releaseCall()
@@ -241,12 +243,11 @@ struct CommandLineTests {
 
     @Test("A node service that goes away for a moment does not end the command")
     func restart() async throws {
-        let folder = try RunningServer.makeFolder()
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        let keep = folder + "/keep"
+        let folder = try TemporaryPath.directory("api", in: "/tmp")
+        let keep = folder.path + "/keep"
         try FileManager.default.createDirectory(atPath: keep, withIntermediateDirectories: false)
         let run = Task {
-            while !FileManager.default.fileExists(atPath: keep + "/apusd.sock") { try? await Task.sleep(for: .milliseconds(10)) }
+            await poll(within: .seconds(120), every: .milliseconds(10)) { FileManager.default.fileExists(atPath: keep + "/apusd.sock") }
             return await CommandRun.apus(["vm", "migrate", "web", "--to", "n2"], socket: keep + "/apusd.sock")
         }
         try await RunningServer.with(in: keep) { server in
@@ -311,8 +312,7 @@ struct CommandLineTests {
                 let script =
                     run.output + "\nCOMP_WORDS=(apus vm start ''); COMP_CWORD=3; COMP_LINE='apus vm start '; COMP_POINT=14; "
                     + "_apus; echo \"found: ${COMPREPLY[*]}\"\n"
-                let tests = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-                let path = URL(fileURLWithPath: tests).deletingLastPathComponent().path + ":/usr/bin:/bin"
+                let path = buildDirectory + ":/usr/bin:/bin"
                 let completed = await CommandRun.run(
                     "/bin/bash", [], environment: ["APUS_SOCKET": server.socketPath, "PATH": path], input: script)
                 #expect(completed.text.contains("found: web"), "\(completed.text)")

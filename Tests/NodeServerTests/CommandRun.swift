@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// Runs a program and gives back how it ended and what it wrote.
 enum CommandRun {
@@ -13,16 +14,14 @@ enum CommandRun {
     static func apus(
         _ arguments: [String], socket: String, input: String = "", path: String? = nil, interruptAfter marks: String...
     ) async -> (status: Int32, output: String, errors: String) {
-        let tests = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
-        let program = URL(fileURLWithPath: tests).deletingLastPathComponent().path + "/apus"
+        let program = buildDirectory + "/apus"
         let environment = ["APUS_SOCKET": socket].merging(path.map { ["PATH": $0] } ?? [:]) { $1 }
         return await runApart(program, arguments, environment: environment, input: input, interruptAfter: marks)
     }
 
     /// A line for bash that uses the `apus` built with these tests.
     static func shell(_ line: String, socket: String) async -> (status: Int32, output: String, errors: String) {
-        let tests = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
-        let path = URL(fileURLWithPath: tests).deletingLastPathComponent().path + ":/usr/bin:/bin"
+        let path = buildDirectory + ":/usr/bin:/bin"
         return await runApart("/bin/bash", ["-c", line], environment: ["APUS_SOCKET": socket, "PATH": path])
     }
 

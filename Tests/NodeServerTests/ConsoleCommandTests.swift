@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 @testable import apus
@@ -64,7 +65,7 @@ struct ConsoleCommandTests {
             let node = server.node
             async let run = CommandRun.shell("\(Self.endlessInput); apus vm console web", socket: server.socketPath)
             for (count, ending) in [(1, ChannelEnding.moved), (2, .failed("QEMU ended, and was started again.")), (3, .stopped)] {
-                for _ in 0..<1_000 where await node.channels.count < count { try await Task.sleep(for: .milliseconds(10)) }
+                try await requireEventually(within: 20, every: 10) { await node.channels.count >= count }
                 // What is typed at it comes from the guest; after a break all of it comes again.
                 let channel = try #require(await node.channels.last)
                 try await channel.send(Array((count == 1 ? "" : "The last that the guest printed, on the node that it is on.\n").utf8))

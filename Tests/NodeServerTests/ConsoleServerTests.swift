@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 @testable import NodeServer
@@ -204,17 +205,16 @@ struct ConsoleServerTests {
 
     @Test("A restart brings no session back that was ended")
     func restart() async throws {
-        let folder = try RunningServer.makeFolder()
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        let kept = folder + "/jar"
-        try await ConsoleStage.with(state: folder) { (browser) async throws in
+        let folder = try TemporaryPath.directory("api", in: "/tmp")
+        let kept = folder.path + "/jar"
+        try await ConsoleStage.with(state: folder.path) { (browser) async throws in
             let otto = try await browser.signIn("otto", "otto")
             try FileManager.default.copyItem(atPath: browser.folder + "/jar", toPath: kept)
             #expect(try await browser.ask("/v1/machines").status == 200)
             #expect(try await browser.ask("/v1/session", "-X", "DELETE", "-H", "Apus-Session: \(otto.token)").status == 204)
             // The name of the cookie has the port, which is another one now.
         }
-        let ended = EndedSessions(path: folder + "/ended-sessions", RunningServer.logger)
+        let ended = EndedSessions(path: folder.path + "/ended-sessions", RunningServer.logger)
         let cookie = try #require(try String(contentsOfFile: kept, encoding: .utf8).split(whereSeparator: \.isWhitespace).last)
         let claims = try #require(SessionSeal(key: ConsoleStage.key).claims(in: cookie, now: Date()))
         #expect(ended.contains(claims.id))
@@ -228,7 +228,7 @@ struct ConsoleServerTests {
             let otto = try await browser.signIn("otto", "otto")
             let headers = browser.folder + "/stream-headers"
             async let stream = browser.ask("/v1/changes", "--max-time", "50", "--dump-header", headers)
-            while FileManager.default.contents(atPath: headers)?.isEmpty ?? true { try await Task.sleep(for: .milliseconds(10)) }
+            try await requireEventually(within: 120, every: 10) { FileManager.default.contents(atPath: headers)?.isEmpty == false }
             #expect(try await browser.ask("/v1/session", "-X", "DELETE", "-H", "Apus-Session: \(otto.token)").status == 204)
             #expect(try await stream.body.contains("signed-out"))
         }

@@ -1,8 +1,9 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
-import Subprocess
+import Processes
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import NodeServer
@@ -80,15 +81,9 @@ enum ConsoleStage {
             try await ask(path, options)
         }
         func ask(_ path: String, _ options: [String]) async throws -> (status: Int, head: String, body: String) {
-            let result = try await run(
-                .name("curl"),
-                arguments: .init(
-                    [
-                        "-sik", "--max-time", "20", "--compressed", "-b", folder + "/jar", "-c", folder + "/jar",
-                        "https://127.0.0.1:\(port)\(path)",
-                    ]
-                        + options), output: .string(limit: 4 << 20), error: .discarded)
-            let parts = result.standardOutput.components(separatedBy: "\r\n\r\n")
+            let curl = ["curl", "-sik", "--max-time", "20", "--compressed", "-b", folder + "/jar", "-c", folder + "/jar"]
+            let result = try await runProgram(curl + ["https://127.0.0.1:\(port)\(path)"] + options)
+            let parts = result.output.components(separatedBy: "\r\n\r\n")
             let status = parts[0].split(separator: " ").dropFirst().first.flatMap { Int($0) } ?? 0
             return (status, parts[0], parts.dropFirst().joined(separator: "\r\n\r\n"))
         }

@@ -1,4 +1,5 @@
 import ClusterAPI
+import Executors
 import Synchronization
 
 /// Plays a machine's serial port: sends back what is typed, or prints for ever, until the test ends it.
@@ -40,9 +41,6 @@ final class FakeChannel: MachineChannel {
 
     func close() async { state.withLock { $0.isClosed = true } }
 
-    /// Waits until it was closed, at most five seconds.
-    func waitForClose() async -> Bool {
-        for _ in 0..<500 where !isClosed { try? await Task.sleep(for: .milliseconds(10)) }
-        return isClosed
-    }
+    /// Waits until it was closed, at most ten seconds.
+    func waitForClose() async -> Bool { await poll(within: .seconds(10), every: .milliseconds(10)) { isClosed } }
 }

@@ -1,10 +1,12 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import NodeService
 import NodeValidation
 import Synchronization
 import TestSupport
+import Testing
 import Validation
 
 /// Stands for the node service behind the API: answers with samples and remembers what it was asked.
@@ -49,9 +51,7 @@ actor FakeNode {
     private var isHoldingCall = false
     /// Blocks the next call until ``releaseCall()``. Later calls are not affected.
     func holdNextCall() { holdsNextCall = true }
-    func waitForHeldCall() async throws {
-        while !isHoldingCall { try await Task.sleep(for: .milliseconds(5)) }
-    }
+    func waitForHeldCall() async throws { try await requireEventually(within: 120, every: 5) { isHoldingCall } }
     func releaseCall() { (holdsNextCall, isHoldingCall) = (false, false) }
     /// Whether whoever follows events waits for more.
     private var holdsEvents = false
@@ -136,9 +136,7 @@ actor FakeNode {
         if reportsProgress { Job.current?.observe { JobProgress(completedBytes: UInt64(Date().timeIntervalSince1970)) } }
         if holdsNextCall {
             (holdsNextCall, isHoldingCall) = (false, true)
-            while isHoldingCall {
-                do { try await Task.sleep(for: .milliseconds(5)) } catch { throw APIError(.failed, "cancelled") }
-            }
+            guard await poll(within: nil, every: .milliseconds(5), until: { !isHoldingCall }) else { throw APIError(.failed, "cancelled") }
         }
         if delay > .zero {
             do { try await Task.sleep(for: delay) } catch { throw APIError(.failed, "cancelled") }
@@ -156,7 +154,8 @@ actor FakeNode {
     private func backUp(_ name: VMName) async throws -> MachineBackup {
         guard heldBackup != nil else { return Samples.backup }
         heldBackup = true
-        while heldBackup == true { try await Task.sleep(for: .milliseconds(5)) }
+        await poll(within: nil, every: .milliseconds(5)) { heldBackup != true }
+        try Task.checkCancellation()
         throw APIError(.refused, "The backup of \(name) was ended by anna.")
     }
 
@@ -222,16 +221,14 @@ actor FakeNode {
         streams = []
     }
 
-    /// Waits until so many followers have come, at most five seconds.
+    /// Waits until so many followers have come, at most ten seconds.
     func waitForFollowers(_ count: Int) async -> Bool {
-        for _ in 0..<500 where followers < count { try? await Task.sleep(for: .milliseconds(10)) }
-        return followers >= count
+        await poll(within: .seconds(10), every: .milliseconds(10)) { followers >= count }
     }
 
-    /// Waits until as many followers have ended, at most five seconds.
+    /// Waits until as many followers have ended, at most ten seconds.
     func waitForEndedFollowers(_ count: Int) async -> Bool {
-        for _ in 0..<500 where endedFollowers < count { try? await Task.sleep(for: .milliseconds(10)) }
-        return endedFollowers >= count
+        await poll(within: .seconds(10), every: .milliseconds(10)) { endedFollowers >= count }
     }
 }
 

@@ -3,6 +3,7 @@ import ClusterModel
 import Foundation
 import NodeClient
 import NodeServer
+import TestSupport
 import Testing
 
 @Suite("Following a migration", .timeLimit(.minutes(1)))
@@ -43,7 +44,7 @@ struct FollowTests {
             let client = NodeClient(socketPath: server.socketPath)
             let follower = Task { try await Self.collect(try await client.followMigration(Samples.id)) }
             let second = try await client.followMigration(Samples.id)
-            while await server.node.followers < 2 { try await Task.sleep(for: .milliseconds(5)) }
+            try await requireEventually(within: 120, every: 5) { await server.node.followers >= 2 }
             follower.cancel()
             #expect(await server.node.waitForEndedFollowers(1))
             // The other one goes on.

@@ -3,6 +3,7 @@ import ClusterModel
 import Foundation
 import NodeClient
 import NodeServer
+import TestSupport
 import Testing
 
 @Suite("Hostile and careless clients", .timeLimit(.minutes(1)))
@@ -104,7 +105,7 @@ struct HostileTests {
             let header = try RawHTTP.Connection(server.socketPath)
             await header.send("GET /v1/no")
             // The request never completes, so the loop ends only when the server closes the connection.
-            while await header.send("d") { try await Task.sleep(for: .milliseconds(50)) }
+            try await requireEventually(within: 120, every: 50) { await !header.send("d") }
             #expect(await header.readAll().isEmpty)
             #expect(await silent.readAll().isEmpty)
             #expect(try await NodeClient(socketPath: server.socketPath).nodes() == Samples.nodeStatuses)
@@ -119,7 +120,7 @@ struct HostileTests {
             let body = try RawHTTP.Connection(server.socketPath)
             await body.send("POST /v1/machines HTTP/1.1\r\nhost: x\r\ncontent-length: 10000\r\n\r\n")
             // The request never completes, so the loop ends only when the server closes the connection.
-            while await body.send("{") { try await Task.sleep(for: .milliseconds(50)) }
+            try await requireEventually(within: 120) { await !body.send("{") }
             #expect(await body.readAll().contains("408"))
             #expect(try await NodeClient(socketPath: server.socketPath).nodes() == Samples.nodeStatuses)
         }

@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import SeededRandom
+import TestSupport
 import Testing
 
 @testable import ClusterAPI
@@ -58,7 +59,7 @@ struct JobTests {
                 return try await Self.runUntilCanceled()
             }
         }
-        while await parent.status().fraction != 0.25 { try await Task.sleep(for: .milliseconds(5)) }
+        try await requireEventually(within: 120, every: 5) { await parent.status().fraction == 0.25 }
         #expect(await jobs.tasks().map(\.remainingSeconds) == [15])
         jobs.running(canceled).first?.cancel(by: "anna")
         await parent.join()

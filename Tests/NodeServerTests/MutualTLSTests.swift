@@ -4,6 +4,7 @@ import Foundation
 import NodeClient
 import NodeIdentity
 import NodeServer
+import TestSupport
 import Testing
 
 @Suite("Mutual TLS", .serialized, .timeLimit(.minutes(1)))
@@ -153,15 +154,14 @@ struct MutualTLSTests {
     @Test("Clocks that differ are said first, with the least that is certain", arguments: [-30, 30, 1_500] as [Double])
     func clocks(daysAhead: Double) async throws {
         let now = Date()
-        let folder = try RunningServer.makeFolder()
-        defer { try? FileManager.default.removeItem(atPath: folder) }
+        let folder = try TemporaryPath.directory("api", in: "/tmp")
         // Made while the clock of whoever issued it was right, and that of this host is wrong now; or the other way round.
         let authority = try CertificateAuthority.create(cluster: "ours", now: now.addingTimeInterval(-2_000 * 86_400))
-        try authority.issueNodeCertificate(node: "n1", addresses: ["127.0.0.1"], now: now).write(to: folder + "/n1")
+        try authority.issueNodeCertificate(node: "n1", addresses: ["127.0.0.1"], now: now).write(to: folder.path + "/n1")
         try authority.issueNodeCertificate(node: "n2", addresses: [], now: now.addingTimeInterval(daysAhead * 86_400)).write(
-            to: folder + "/n2")
-        try await RunningServer.with(identity: folder + "/n1") { server in
-            let client = try Self.client(try #require(server.port), as: folder + "/n2")
+            to: folder.path + "/n2")
+        try await RunningServer.with(identity: folder.path + "/n1") { server in
+            let client = try Self.client(try #require(server.port), as: folder.path + "/n2")
             guard daysAhead > 0 else {
                 #expect(try await client.nodes() == Samples.nodeStatuses)
                 return
@@ -186,14 +186,13 @@ struct MutualTLSTests {
     @Test("A node whose address is not this host's answers on its socket, and stops when it is told to")
     func foreignAddress() async throws {
         try await TestCertificates.with { certificates in
-            let folder = try RunningServer.makeFolder()
-            defer { try? FileManager.default.removeItem(atPath: folder) }
+            let folder = try TemporaryPath.directory("api", in: "/tmp")
             let server = NodeServer(
-                routes: FakeNode().routes, socketPath: folder + "/s",
+                routes: FakeNode().routes, socketPath: folder.path + "/s",
                 cluster: .init(address: "192.0.2.1", port: 0, identity: certificates.n1), version: "", logger: RunningServer.logger)
             let running = Task { try await server.run() }
-            while !FileManager.default.fileExists(atPath: folder + "/s") { try await Task.sleep(for: .milliseconds(10)) }
-            #expect(try await NodeClient(socketPath: folder + "/s").nodes() == Samples.nodeStatuses)
+            try await requireEventually(within: 120, every: 10) { FileManager.default.fileExists(atPath: folder.path + "/s") }
+            #expect(try await NodeClient(socketPath: folder.path + "/s").nodes() == Samples.nodeStatuses)
             running.cancel()
             try await running.value
         }
@@ -202,14 +201,13 @@ struct MutualTLSTests {
     @Test("A port that is taken is named, and the socket goes too")
     func portTaken() async throws {
         try await Self.withServer { server, certificates, port in
-            let folder = try RunningServer.makeFolder()
-            defer { try? FileManager.default.removeItem(atPath: folder) }
+            let folder = try TemporaryPath.directory("api", in: "/tmp")
             let second = NodeServer(
-                routes: FakeNode().routes, socketPath: folder + "/s",
+                routes: FakeNode().routes, socketPath: folder.path + "/s",
                 cluster: .init(address: "127.0.0.1", port: port, identity: certificates.n1), version: "", logger: RunningServer.logger)
             let error = await #expect(throws: NodeServerError.self) { try await second.run() }
             #expect(error?.description.contains("127.0.0.1:\(port)") == true, "\(String(describing: error))")
-            #expect(!FileManager.default.fileExists(atPath: folder + "/s"))
+            #expect(!FileManager.default.fileExists(atPath: folder.path + "/s"))
         }
     }
 }

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 @testable import apus
@@ -49,7 +50,7 @@ struct ScreenCommandTests {
             async let run = CommandRun.shell(
                 "DISPLAY=:7 PATH=\(server.folder):$PATH apus vm screen web --open", socket: server.socketPath)
             for (count, ending) in [(1, ChannelEnding.moved), (2, .stopped)] {
-                for _ in 0..<2_000 where Self.heard(in: server.folder).count < count * 5 { try await Task.sleep(for: .milliseconds(10)) }
+                try await requireEventually(within: 40, every: 10) { Self.heard(in: server.folder).count >= count * 5 }
                 try #require(await server.node.channels.last).end(ending)
             }
             let result = await run

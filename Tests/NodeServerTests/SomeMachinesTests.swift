@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 @testable import NodeServer
@@ -15,9 +16,7 @@ struct SomeMachinesTests {
         var web = Samples.machine
         web.definition.tags = seesWeb ? [shop] : [MachineTag(unchecked: "other")]
         // It has nothing in common with the other one.
-        var till = VirtualMachine(
-            definition: Samples.definition, extents: [:], firmwareVariables: nil,
-            ownershipSlot: OwnershipSlot(disk: DiskID("naa.1"), index: 0))
+        var till = VirtualMachine.sample(Samples.definition, on: DiskID("naa.1"))
         (till.definition.name, till.definition.id, till.definition.tags) = (VMName(unchecked: "till"), UUID(), [shop])
         (till.definition.interfaces, till.definition.cdroms) = ([], nil)
         for machine in [web, till] {
@@ -156,8 +155,8 @@ struct SomeMachinesTests {
             await browser.node.holdEvents()
             #expect(try await browser.signIn("tom", "mot").status == 200)
             async let events = browser.ask("/v1/cluster/events/0/follow", "--max-time", "15")
-            for _ in 0..<500 where await !browser.node.asked.contains("GET /v1/cluster/events/{after}/follow") {
-                try await Task.sleep(for: .milliseconds(10))
+            try await requireEventually(within: 10, every: 10) {
+                await browser.node.asked.contains("GET /v1/cluster/events/{after}/follow")
             }
             browser.authority.show(Self.sight(seesWeb: false))
             #expect(try await events.body.contains("Your permissions have changed."))

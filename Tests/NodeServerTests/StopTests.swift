@@ -4,6 +4,7 @@ import Foundation
 import NodeClient
 import NodeServer
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 /// A node service that is told to stop by a signal does so at once, whoever is connected to it.
@@ -25,8 +26,7 @@ struct StopTests {
     @Test("Open connections do not hold it up", arguments: Holder.allCases, [true, false])
     func stops(holder: Holder, isTLS: Bool) async throws {
         try await TestCertificates.with { certificates in
-            let folder = try RunningServer.makeFolder()
-            defer { try? FileManager.default.removeItem(atPath: folder) }
+            let folder = try TemporaryPath.directory("api", in: "/tmp")
             let (listening, report) = AsyncStream.makeStream(of: NodeServer.Listening.self)
             let node = FakeNode()
             // These timeouts exceed the time limit of the test, so the server must close the connections itself.
@@ -35,7 +35,7 @@ struct StopTests {
             limits.idle = .seconds(600)
             limits.ping = .seconds(600)
             let server = NodeServer(
-                routes: node.routes, socketPath: folder + "/apusd.sock",
+                routes: node.routes, socketPath: folder.path + "/apusd.sock",
                 cluster: .init(address: "127.0.0.1", port: 0, identity: certificates.n1), version: "0.0.0-test",
                 limits: limits, logger: RunningServer.logger, onListening: { report.yield($0) })
             let group = ServiceGroup(
@@ -47,7 +47,7 @@ struct StopTests {
                 isTLS
                 ? try NodeClient(
                     address: "127.0.0.1", port: port, node: Samples.n1, identity: certificates.n2, connectTimeout: .seconds(15))
-                : NodeClient(socketPath: folder + "/apusd.sock")
+                : NodeClient(socketPath: folder.path + "/apusd.sock")
             var followed: AsyncThrowingStream<MigrationStatus, any Error>?
             var channel: (any MachineChannel)?
             var raw: RawHTTP.Connection?
@@ -56,7 +56,7 @@ struct StopTests {
             case .idle: _ = try await client.nodes()
             case .follower: followed = try await client.followMigration(Samples.id)
             case .viewer: channel = try await client.openChannel(.serial, of: Samples.web)
-            case .silent: raw = isTLS ? nil : try RawHTTP.Connection(folder + "/apusd.sock")
+            case .silent: raw = isTLS ? nil : try RawHTTP.Connection(folder.path + "/apusd.sock")
             }
             await group.triggerGracefulShutdown()
             try await withTaskCancellationHandler {

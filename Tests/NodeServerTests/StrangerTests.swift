@@ -1,10 +1,11 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import NodeClient
 import NodeIdentity
-import Subprocess
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import NodeServer
@@ -39,9 +40,8 @@ struct StrangerTests {
 
     @Test("A free node takes what makes it a member from where its word was known, and from nowhere else")
     func delivery() async throws {
-        let folder = try RunningServer.makeFolder()
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        let free = try FreeNodeIdentity.loadOrCreate(in: folder + "/joining", node: "n1", now: Date())
+        let folder = try TemporaryPath.directory("api", in: "/tmp")
+        let free = try FreeNodeIdentity.loadOrCreate(in: folder.path + "/joining", node: "n1", now: Date())
         let identity = ListenerIdentity()
         try identity.showFree(free)
         try await RunningServer.with(shown: identity) { server in
@@ -88,7 +88,7 @@ struct StrangerTests {
             #expect(try await browser.signIn("anna", "wrong").status == 403)
             #expect(try await browser.signIn("anna", "anna".reversed().map(String.init).joined()).status == 200)
             #expect(try await browser.ask("/v1/cluster/backup").status == 200)
-            for _ in 0..<1_500 where await browser.node.notes.count < 3 { try await Task.sleep(for: .milliseconds(20)) }
+            await poll(within: .seconds(30), every: .milliseconds(20)) { await browser.node.notes.count >= 3 }
             let notes = await browser.node.notes
             for part in ["sign-in as anna from 127.0.0.1 was rejected", "anna signed in", "downloaded by anna"] {
                 #expect(notes.contains { $0.contains(part) && $0.contains("127.0.0.1") }, "\(part): \(notes)")
@@ -158,13 +158,10 @@ private final class TCPConnection: Sendable {
     deinit { close(descriptor) }
 
     func isClosed(within limit: Duration) async -> Bool {
-        let end = ContinuousClock.now + limit
-        while ContinuousClock.now < end {
+        await poll(within: limit, every: .milliseconds(50)) {
             var byte: UInt8 = 0
             let count = recv(descriptor, &byte, 1, Int32(MSG_DONTWAIT))
-            if count == 0 || (count < 0 && errno != EAGAIN) { return true }
-            try? await Task.sleep(for: .milliseconds(50))
+            return count == 0 || (count < 0 && errno != EAGAIN)
         }
-        return false
     }
 }

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 
 /// Runs the `apus` that was built with these tests on a terminal of its own, and answers what it asks.
 enum TerminalRun {
@@ -32,9 +33,8 @@ enum TerminalRun {
         var size = winsize(ws_row: 24, ws_col: columns, ws_xpixel: 0, ws_ypixel: 0)
         _ = ioctl(terminal, UInt(TIOCSWINSZ), &size)
         let side = open("/dev/pts/\(number)", O_RDWR | O_NOCTTY | O_CLOEXEC)
-        let tests = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
         let process = Process()
-        process.executableURL = URL(fileURLWithPath: URL(fileURLWithPath: tests).deletingLastPathComponent().path + "/apus")
+        process.executableURL = URL(fileURLWithPath: buildDirectory + "/apus")
         process.arguments = arguments
         process.environment = ProcessInfo.processInfo.environment.merging(
             ["APUS_SOCKET": socket, "TERM": "xterm", "DISPLAY": "", "WAYLAND_DISPLAY": ""]

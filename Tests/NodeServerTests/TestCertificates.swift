@@ -1,5 +1,6 @@
 import Foundation
 import NodeIdentity
+import TestSupport
 
 /// Identity folders as nodes and administrators get them, and those of another cluster.
 struct TestCertificates: Sendable {
@@ -11,9 +12,8 @@ struct TestCertificates: Sendable {
     var foreign: String { folder + "/foreign" }
 
     static func with<Value>(_ body: (TestCertificates) async throws -> Value) async throws -> Value {
-        let folder = try RunningServer.makeFolder()
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        let certificates = TestCertificates(folder: folder)
+        let folder = try TemporaryPath.directory("api", in: "/tmp")
+        let certificates = TestCertificates(folder: folder.path)
         try certificates.make(now: Date())
         return try await body(certificates)
     }

@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import NodeContext
+import TestSupport
 import Testing
 
 @Suite("What a wrong node.yaml is told")
@@ -14,10 +15,9 @@ struct ConfigurationTests {
         """
 
     private static func load(_ data: Data) throws -> String? {
-        let path = FileManager.default.temporaryDirectory.path + "/apus-node-\(UUID()).yaml"
-        try data.write(to: URL(fileURLWithPath: path))
-        defer { try? FileManager.default.removeItem(atPath: path) }
-        do { _ = try NodeConfigurationFile.load(path) } catch { return error.problem }
+        let path = TemporaryPath("node.yaml")
+        try data.write(to: URL(fileURLWithPath: path.path))
+        do { _ = try NodeConfigurationFile.load(path.path) } catch { return error.problem }
         return nil
     }
 
@@ -70,18 +70,17 @@ struct ConfigurationTests {
             ("{port: 7062, address: here}", 0), ("{port: seven}", 0), ("7062", 0),
         ])
     func console(written: String, port: Int) throws {
-        let path = FileManager.default.temporaryDirectory.path + "/apus-node-\(UUID()).yaml"
-        try Data("\(Self.good)console: \(written)\n".utf8).write(to: URL(filePath: path))
-        defer { try? FileManager.default.removeItem(atPath: path) }
-        #expect(throws: NodeConfigurationError.self) { try NodeConfigurationFile.load(path) }
-        let (content, mistake) = try NodeConfigurationFile.loadForService(path)
+        let path = TemporaryPath("node.yaml")
+        try Data("\(Self.good)console: \(written)\n".utf8).write(to: URL(filePath: path.path))
+        #expect(throws: NodeConfigurationError.self) { try NodeConfigurationFile.load(path.path) }
+        let (content, mistake) = try NodeConfigurationFile.loadForService(path.path)
         #expect(mistake?.problem.hasPrefix("line 5: console") == true)
         var settings: NodeSettings?
         if case .local(let found) = content { settings = found }
         #expect(settings?.console.port == port && settings?.console.certificate == nil)
         #expect(settings?.addresses.cluster == "10.71.0.1")
-        try Data("\(Self.good)apiPort: 0\nconsole: 7062\n".utf8).write(to: URL(filePath: path))
-        #expect(throws: NodeConfigurationError.self) { try NodeConfigurationFile.loadForService(path) }
+        try Data("\(Self.good)apiPort: 0\nconsole: 7062\n".utf8).write(to: URL(filePath: path.path))
+        #expect(throws: NodeConfigurationError.self) { try NodeConfigurationFile.loadForService(path.path) }
     }
 
     @Test("A setting without effect causes a warning, and the file still loads") func warnings() throws {

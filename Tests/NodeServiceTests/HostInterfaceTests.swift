@@ -1,6 +1,7 @@
 import ClusterRules
 import Foundation
 import NodeHost
+import TestSupport
 import Testing
 
 @Suite("What is read of a host's interfaces")
@@ -18,8 +19,7 @@ struct HostInterfaceTests {
 
     @Test("Kinds, addresses, routes and VLANs, and who else sets them up")
     func read() throws {
-        let root = "/tmp/apus-host-\(UUID().uuidString.prefix(8))"
-        defer { try? FileManager.default.removeItem(atPath: root) }
+        let root = TemporaryPath("host", in: "/tmp")
         let files = [
             "etc/network/interfaces": "iface eth0 inet manual\r\n# iface eth0 inet dhcp\n",
             "etc/network/interfaces.d/lan": "iface  vmbr0\tinet static\n",
@@ -28,14 +28,14 @@ struct HostInterfaceTests {
             "run/NetworkManager/devices/5": "[device]\nmanaged=true\n",
         ]
         for (path, text) in files {
-            let file = URL(filePath: root + "/" + path)
+            let file = URL(filePath: root.path + "/" + path)
             try FileManager.default.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
             try Data(text.utf8).write(to: file)
         }
         let vlans = #"[{"ifname":"eth0","vlans":[{"vlan":1,"flags":["PVID","Egress Untagged"]},{"vlan":30,"vlanEnd":32}]}]"#
         let routes =
             #"[{"dst":"default","gateway":"192.0.2.1","dev":"vmbr0","flags":["onlink"]},{"dst":"192.0.2.0/24","dev":"vmbr0","protocol":"kernel"}]"#
-        let host = try IPRoute.interfaces(links: links, vlans: vlans, routes: (routes, ""), managers: NetworkManagers(root: root))
+        let host = try IPRoute.interfaces(links: links, vlans: vlans, routes: (routes, ""), managers: NetworkManagers(root: root.path))
         #expect(host.map(\.kind) == [.adapter, .bridge(filtersVLANs: true), .vlan(parent: "eth1", id: 20), .adapter])
         #expect(host.map(\.manager) == [nil, .ifupdown, .networkd, .networkManager])
         #expect(host[0].vlans == [1, 30, 31, 32] && host[0].nativeVLAN == 1 && host[0].master == "vmbr0" && host[0].mtu == 9_000)

@@ -13,24 +13,24 @@ struct HostUpdateTests {
     /// - Parameter apt: A shell script; `$FOLDER` is there for its notes.
     /// - Returns: What the node service reads in the end, and the calls of `apt-get`.
     private func run(_ action: String, apt: String) throws -> (phase: String, calls: String) {
-        let folder = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString).path
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try FileManager.default.createDirectory(atPath: folder + "/bin", withIntermediateDirectories: true)
+        let folder = TemporaryPath("test")
+        try FileManager.default.createDirectory(atPath: folder.path + "/bin", withIntermediateDirectories: true)
         for (name, text) in [("apt-get", "echo \"$*\" >>$FOLDER/calls\n" + apt), ("sleep", "exit 0"), ("dpkg", "exit 0")] {
-            let path = folder + "/bin/" + name
+            let path = folder.path + "/bin/" + name
             try Data("#!/bin/sh\n\(text)\n".utf8).write(to: URL(filePath: path))
             try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: path)
         }
         let process = Process()
         process.executableURL = URL(filePath: "/bin/sh")
-        try Data("7\n\(action)\n\n\n".utf8).write(to: URL(filePath: folder + "/order"))
-        process.arguments = [Self.script, folder]
-        process.environment = ["PATH": folder + "/bin:/usr/bin:/bin", "FOLDER": folder]
+        try Data("7\n\(action)\n\n\n".utf8).write(to: URL(filePath: folder.path + "/order"))
+        process.arguments = [Self.script, folder.path]
+        process.environment = ["PATH": folder.path + "/bin:/usr/bin:/bin", "FOLDER": folder.path]
         try process.run()
         process.waitUntilExit()
-        #expect(!FileManager.default.fileExists(atPath: folder + "/order"), "it would be carried out again at the next boot")
+        #expect(!FileManager.default.fileExists(atPath: folder.path + "/order"), "it would be carried out again at the next boot")
         return (
-            try String(contentsOfFile: folder + "/phase", encoding: .utf8), try String(contentsOfFile: folder + "/calls", encoding: .utf8)
+            try String(contentsOfFile: folder.path + "/phase", encoding: .utf8),
+            try String(contentsOfFile: folder.path + "/calls", encoding: .utf8)
         )
     }
 

@@ -3,6 +3,7 @@ import ClusterModel
 import ClusterRules
 import Foundation
 import NodeStorage
+import TestSupport
 import Testing
 import VMDefinitions
 import VMRuntime
@@ -11,9 +12,7 @@ import VMRuntime
 struct ImageTests {
     private static let node = NodeName(unchecked: "n1")
     private static func definition(_ mebibytes: UInt64...) -> VMDefinition {
-        VMDefinition(
-            name: VMName(unchecked: "web"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-            firmware: .bios, disks: zip(["root", "data"], mebibytes).map { VMDisk(name: $0, byteCount: $1 << 20) }, interfaces: [])
+        VMDefinition.sample("web", disks: zip(["root", "data"], mebibytes).map { VMDisk(name: $0, byteCount: $1 << 20) })
     }
 
     @Test("An image is for the first disk, or for the one that is named") func places() throws {
@@ -61,16 +60,11 @@ struct MACConflictTests {
         let interfaces = addresses.enumerated().map { index, text in
             VMInterface(name: "lan\(index)", mac: MACAddress(text)!, bridge: "br0")
         }
-        return VMDefinition(
-            name: VMName(unchecked: name), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-            firmware: .bios, disks: [],
-            interfaces: interfaces)
+        return VMDefinition.sample(name, interfaces: interfaces)
     }
 
     @Test("A new machine must not bring an address that another one has") func conflict() {
-        let web = VirtualMachine(
-            definition: definition("web", "52:54:00:00:00:01"), extents: [:], firmwareVariables: nil,
-            ownershipSlot: OwnershipSlot(disk: DiskID("d"), index: 0))
+        let web = VirtualMachine.sample(definition("web", "52:54:00:00:00:01"))
         #expect(macConflict(of: definition("db", "52:54:00:00:00:02"), among: [web]) == nil)
         let found = macConflict(of: definition("db", "52:54:00:00:00:02", "52:54:00:00:00:01"), among: [web])
         #expect(found?.other == web.name && found?.adapter == "lan1")

@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import NodeIdentity
+import TestSupport
 import Testing
 
 @testable import NodeUsers
@@ -27,16 +28,10 @@ struct SecondFactorTests {
 
     @Test(
         "Others compute the same", .enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/oathtool"), "apt install oathtool"))
-    func oathtool() throws {
+    func oathtool() async throws {
         for _ in 0..<5 {
             let key = [UInt8](JoinSecret.random(byteCount: 20))
-            let (program, output) = (Process(), Pipe())
-            program.executableURL = URL(filePath: "/usr/bin/oathtool")
-            program.arguments = ["--totp", "--base32", Base32.text(of: key).uppercased()]
-            program.standardOutput = output
-            try program.run()
-            program.waitUntilExit()
-            let code = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
+            let code = try await checkProgram(["oathtool", "--totp", "--base32", Base32.text(of: key).uppercased()])
             #expect(OneTimeCode.step(of: code, key, at: Date()) != nil)
         }
     }

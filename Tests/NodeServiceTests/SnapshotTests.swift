@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 import VMProcess
 
@@ -29,11 +30,8 @@ struct SnapshotTests {
 
     @Test("What a revert leaves as it is is told") func remark() {
         func machine(_ disks: String...) -> VirtualMachine {
-            let definition = VMDefinition(
-                name: VMName(unchecked: "web"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-                firmware: .bios, disks: disks.map { VMDisk(name: $0, byteCount: 1 << 20, isThin: true) }, interfaces: [])
-            return VirtualMachine(
-                definition: definition, extents: [:], firmwareVariables: nil, ownershipSlot: OwnershipSlot(disk: DiskID("d"), index: 0))
+            let definition = VMDefinition.sample("web", disks: disks.map { VMDisk(name: $0, byteCount: 1 << 20, isThin: true) })
+            return VirtualMachine.sample(definition)
         }
         let snapshot = MachineSnapshot(name: SnapshotName(unchecked: "pre"), takenAt: Date(), disks: ["old", "root"])
         #expect(snapshot.remark(for: machine("root", "old")) == nil)

@@ -1,7 +1,8 @@
 import ClusterModel
 import Foundation
 import Notifications
-import Subprocess
+import TestSupport
+import Testing
 
 /// A web server or a mail server on the loopback interface, by other people's software: what it got, and what it makes of it.
 struct TestServer: Sendable {
@@ -12,35 +13,26 @@ struct TestServer: Sendable {
     let sender: NotificationSender
 
     static func with(_ kind: Kind, port: Int = 0, _ body: @escaping @Sendable (TestServer) async throws -> Void) async throws {
-        let folder = FileManager.default.temporaryDirectory.path + "/notifications-" + UUID().uuidString
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        _ = try await run([
+        let folder = try TemporaryPath.directory("notifications")
+        try await checkProgram([
             "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj",
             "/CN=receiver",
-            "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", folder + "/key.pem", "-out", folder + "/certificate.pem",
+            "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", folder.path + "/key.pem", "-out", folder.path + "/certificate.pem",
         ])
         try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { try await run(["/usr/bin/python3", "-c", script, folder, kind.rawValue, "\(port)"]) }
             group.addTask {
-                while !FileManager.default.fileExists(atPath: folder + "/port") { try await Task.sleep(for: .milliseconds(20)) }
-                let port = Int(try String(contentsOfFile: folder + "/port", encoding: .utf8)) ?? 0
-                let sender = NotificationSender(folder: folder, authority: folder + "/certificate.pem", patience: .seconds(3))
-                try await body(TestServer(port: port, folder: folder, sender: sender))
+                _ = try await runProgram(["/usr/bin/python3", "-c", script, folder.path, kind.rawValue, "\(port)"], seconds: 50)
+            }
+            group.addTask {
+                try await requireEventually(within: 120, every: 20) { FileManager.default.fileExists(atPath: folder.path + "/port") }
+                let port = Int(try String(contentsOfFile: folder.path + "/port", encoding: .utf8)) ?? 0
+                let sender = NotificationSender(folder: folder.path, authority: folder.path + "/certificate.pem", patience: .seconds(3))
+                try await body(TestServer(port: port, folder: folder.path, sender: sender))
             }
             // Either ends first; the server, when it cannot begin.
             try await group.next()
             group.cancelAll()
         }
-    }
-
-    /// timeout(1) passes on the signal that ends it.
-    private static func run(_ words: [String]) async throws {
-        var options = PlatformOptions()
-        options.teardownSequence = [.send(signal: .terminate, allowedDurationToNextStep: .seconds(2))]
-        _ = try await Subprocess.run(
-            .name("timeout"), arguments: Arguments(["50"] + words), platformOptions: options, input: .none, output: .discarded,
-            error: .discarded)
     }
 
     /// A request or a mail, as it was understood.

@@ -1,15 +1,14 @@
 import Foundation
 import PAM
+import TestSupport
 import Testing
 
 @Suite("Passwords of the host")
 struct HostPasswordTests {
     /// Rules that ask a program, which knows one password.
     private static func withRules<Value>(_ body: (HostPasswords) async throws -> Value) async throws -> Value {
-        let folder = FileManager.default.temporaryDirectory.path + "/apus-pam-\(UUID())"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        let program = folder + "/check"
+        let folder = try TemporaryPath.directory("pam")
+        let program = folder.path + "/check"
         // pam_exec(8) hands over the password with a zero at its end.
         try Data("#!/bin/sh\n[ \"$PAM_USER:$(tr -d '\\0')\" = 'anna:correct horse' ]\n".utf8).write(to: URL(filePath: program))
         try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: program)
@@ -21,8 +20,8 @@ struct HostPasswordTests {
             account required pam_permit.so
 
             """
-        try Data(rules.utf8).write(to: URL(filePath: folder + "/apus"))
-        return try await body(HostPasswords(folder: folder))
+        try Data(rules.utf8).write(to: URL(filePath: folder.path + "/apus"))
+        return try await body(HostPasswords(folder: folder.path))
     }
 
     @Test("PAM decides")
@@ -38,19 +37,17 @@ struct HostPasswordTests {
 
     @Test("An account that is locked later is found out without its password, and a silent host locks nobody out")
     func accounts() async throws {
-        let folder = FileManager.default.temporaryDirectory.path + "/apus-pam-\(UUID())"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
+        let folder = try TemporaryPath.directory("pam")
         func write(_ account: String) throws {
-            try Data("auth required pam_deny.so\naccount required \(account)\n".utf8).write(to: URL(filePath: folder + "/apus"))
+            try Data("auth required pam_deny.so\naccount required \(account)\n".utf8).write(to: URL(filePath: folder.path + "/apus"))
         }
-        let accounts = HostAccounts(HostPasswords(folder: folder), interval: .zero)
+        let accounts = HostAccounts(HostPasswords(folder: folder.path), interval: .zero)
         #expect(await accounts.isOpen("anna"))
         try write("pam_permit.so")
         #expect(await accounts.isOpen("anna"))
         try write("pam_deny.so")
         #expect(await !accounts.isOpen("anna"))
-        try FileManager.default.removeItem(atPath: folder + "/apus")
+        try FileManager.default.removeItem(atPath: folder.path + "/apus")
         #expect(await !accounts.isOpen("anna"))
     }
 

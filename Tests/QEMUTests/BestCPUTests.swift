@@ -1,5 +1,6 @@
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 @testable import QEMU
@@ -29,7 +30,6 @@ struct BestCPUTests {
 
     @Test func everyPairOfGenerations() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         try await bed.withMachine { process in
             let monitor = try TestMonitor(process.folder.controlSocket)
             func features(_ model: String, adding added: [String] = []) throws -> Set<String> {
@@ -51,11 +51,8 @@ struct BestCPUTests {
             for model in Self.intel + Self.amd {
                 let offered = try features(model)
                 let models = required.filter { offered.isSuperset(of: $0.value) }.keys.sorted()
-                hosts[model] = NodeFacts(
-                    node: NodeName(unchecked: "n1"), apusVersion: "0", qemuVersion: "0", acceleration: .kvm, accelerationEvidence: "",
-                    machineTypes: [], cpuModels: models, memoryTotalMiB: 0, memoryAvailableMiB: 0, bridges: [], disks: [],
-                    machinesRunning: 0,
-                    acceptsPostCopy: true, cpuFeatures: offered.sorted(),
+                hosts[model] = NodeFacts.sample(
+                    "n1", machineTypes: [], cpuModels: models, totalMiB: 0, freeMiB: 0, cpuFeatures: offered.sorted(),
                     cpuVendor: Self.intel.contains(model) ? "GenuineIntel" : "AuthenticAMD")
             }
             for (first, one) in hosts {
@@ -88,7 +85,6 @@ struct BestCPUTests {
     @Test("The AMX leaves raise the highest CPUID leaf of a running QEMU", arguments: [false, true])
     func amxLeaves(isEnabled: Bool) async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         var definition = Sample.definition(disks: 0)
         definition.cpuFeatures = isEnabled ? [CPUFeatureCatalog.amxLeaves] : nil
         try await bed.withMachine(definition) { process in

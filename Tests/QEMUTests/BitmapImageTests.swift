@@ -1,7 +1,6 @@
 import ClusterModel
 import Foundation
 import Glibc
-import Logging
 import QMP
 import Testing
 
@@ -17,21 +16,11 @@ struct BitmapImageTests {
     @Test("Bitmaps arrive at full resolution, and a failed transfer leaves none")
     func transfer() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let socket = bed.folder + "/disk.sock"
-        let server = try SpawnedProgram(
-            "/usr/bin/qemu-storage-daemon",
-            [
-                "--nbd-server", "addr.type=unix,addr.path=\(socket)", "--blockdev",
-                "driver=null-co,node-name=disk,read-zeroes=on,size=\(Self.byteCount)",
-                "--export", "type=nbd,id=e,node-name=disk,writable=on",
-            ], output: bed.folder + "/disk.log")
-        defer {
-            kill(server.processID, SIGKILL)
-            server.wait()
-        }
-        for _ in 0..<1_000 where access(socket, F_OK) != 0 { try await Task.sleep(for: .milliseconds(10)) }
-        try #require(chown(socket, bed.user.userID, bed.user.groupID) == 0)
+        let disk = "driver=null-co,node-name=disk,read-zeroes=on,size=\(Self.byteCount)"
+        let server = try await bed.startStorageDaemon(
+            at: socket, ["--blockdev", disk, "--export", "type=nbd,id=e,node-name=disk,writable=on"])
+        defer { server.end() }
         try await withVM("source", bed, socket) { source in
             try await withVM("target", bed, socket) { try await check(from: source, to: $0) }
         }
@@ -74,16 +63,10 @@ struct BitmapImageTests {
     private func withVM(_ name: String, _ bed: TestBed, _ socket: String, _ body: (LocalMachine) async throws -> Void) async throws {
         var definition = Sample.definition(disks: 1)
         definition.disks[0].byteCount = Self.byteCount
-        let (machine, folder) = (Sample.machine(definition), bed.machineFolder(name))
-        let settings = Sample.settings(for: definition, folder: folder.path) { _ in .nbd(socket: socket, export: "disk") }
-        let process = try await MachineProcess.start(try QEMUCommandLine(machine, on: settings), folder: folder, user: bed.user)
-        do {
-            let local = try await LocalMachine.attach(to: process, machine: machine, state: .starting, logger: Logger(label: "test"))
+        let disks: [String: DiskAttachment] = ["data0": .nbd(socket: socket, export: "disk")]
+        try await bed.withLocalMachine(Sample.machine(definition), named: name, disks: disks) { local, _ in
             try await body(local)
             try await local.end()
-        } catch {
-            try await process.kill()
-            throw error
         }
     }
 

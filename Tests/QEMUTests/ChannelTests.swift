@@ -11,7 +11,6 @@ struct ChannelTests {
     /// A machine whose guest counts on its serial port, a thousand times a second.
     private func withCountingMachine(_ body: (MachineProcess, OpenChannels) async throws -> Void) async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let kernel = bed.folder + "/pulse.bin"
         try Data(PulseGuest.kernel).write(to: URL(fileURLWithPath: kernel))
         var definition = Sample.definition(disks: 0, vnc: true)

@@ -1,5 +1,6 @@
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 @testable import QEMU
@@ -21,8 +22,7 @@ enum Sample {
     }
 
     static func machine(_ definition: VMDefinition) -> VirtualMachine {
-        VirtualMachine(
-            definition: definition, extents: [:], firmwareVariables: nil, ownershipSlot: OwnershipSlot(disk: DiskID("LUN2"), index: 0))
+        VirtualMachine.sample(definition, on: DiskID("LUN2"))
     }
 
     static let generationID = UUID()

@@ -28,19 +28,12 @@ struct DiskBusTests {
     @Test("QEMU builds and limits 16 disks on mixed buses, with a CD-ROM drive and a seed", arguments: ["bridge", "root-ports", "i440fx"])
     func mixedBuses(layout: String) async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let socket = bed.folder + "/disk.sock"
         let arguments = [
-            "--nbd-server", "addr.type=unix,addr.path=\(socket)", "--blockdev", "driver=null-co,node-name=disk,read-zeroes=on", "--export",
-            "type=nbd,id=e,node-name=disk,writable=on", "--pidfile", bed.folder + "/disk.pid",
+            "--blockdev", "driver=null-co,node-name=disk,read-zeroes=on", "--export", "type=nbd,id=e,node-name=disk,writable=on",
         ]
-        let server = try SpawnedProgram("/usr/bin/qemu-storage-daemon", arguments, output: bed.folder + "/disk.log")
-        defer {
-            kill(server.processID, SIGKILL)
-            server.wait()
-        }
-        for _ in 0..<2_000 where access(bed.folder + "/disk.pid", F_OK) != 0 { try await Task.sleep(for: .milliseconds(10)) }
-        try #require(chown(socket, bed.user.userID, bed.user.groupID) == 0)
+        let server = try await bed.startStorageDaemon(at: socket, arguments)
+        defer { server.end() }
 
         var definition = Sample.definition(machineType: layout == "i440fx" ? "pc-i440fx-7.2" : "pc-q35-7.2", disks: 16)
         definition.pciLayout = layout == "bridge" ? .bridge : nil
@@ -53,9 +46,7 @@ struct DiskBusTests {
         let (machine, folder) = (Sample.machine(definition), bed.machineFolder("web1"))
         var settings = Sample.settings(for: definition, folder: folder.path) { _ in .nbd(socket: socket, export: "disk") }
         settings.seed = [UInt8](repeating: 0, count: 2_048)
-        let line = try QEMUCommandLine(machine, layout: .paravirtual, on: settings)
-        let process = try await MachineProcess.start(line, folder: folder, user: bed.user)
-        do {
+        try await bed.withProcess(QEMUCommandLine(machine, layout: .paravirtual, on: settings)) { process in
             let local = try await LocalMachine.attach(to: process, machine: machine, state: .starting, logger: Logger(label: "test"))
             try await local.applyDiskLimits(of: definition)
             let devices = try await local.monitor.execute(.qomList(LocalMachine.devices))
@@ -66,9 +57,6 @@ struct DiskBusTests {
             let blocks = try TestMonitor(process.folder.eventSocket).human("info block")
             #expect(blocks.ranges(of: "iops=123 ").count == 16)
             try await local.end()
-        } catch {
-            try await process.kill()
-            throw error
         }
     }
 }

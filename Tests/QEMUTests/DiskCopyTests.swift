@@ -3,6 +3,7 @@ import Foundation
 import Glibc
 import Logging
 import QMP
+import TestSupport
 import Testing
 
 @testable import QEMU
@@ -18,6 +19,11 @@ struct DiskCopyTests {
     }
     private static let byteCount = 32 << 20
     private static let before = [UInt8](repeating: 0x11, count: byteCount)
+    private static var definition: VMDefinition {
+        var definition = Sample.definition(disks: 2)
+        for index in definition.disks.indices { definition.disks[index].byteCount = UInt64(byteCount) }
+        return definition
+    }
 
     /// The files of two disks, served by QEMU's own programs.
     private struct Disks {
@@ -25,14 +31,12 @@ struct DiskCopyTests {
         let servers: [SpawnedProgram]
         let attachments: [String: DiskAttachment]
 
-        init(_ bed: TestBed, _ kind: String, isSlow: Bool = false, slowBytesPerSecond: Int = 16 << 20) throws {
+        init(_ bed: TestBed, _ kind: String, isSlow: Bool = false, slowBytesPerSecond: Int = 16 << 20) async throws {
             var (files, servers, attachments): ([String], [SpawnedProgram], [String: DiskAttachment]) = ([], [], [:])
             for number in 0..<2 {
                 let (file, socket) = ("\(bed.folder)/\(kind)\(number).img", "\(bed.folder)/\(kind)\(number).sock")
                 try Data(isSlow ? [UInt8](repeating: 0, count: byteCount) : before).write(to: URL(filePath: file))
-                var arguments = [
-                    "--nbd-server", "addr.type=unix,addr.path=\(socket)", "--blockdev", "driver=file,node-name=file,filename=\(file)",
-                ]
+                var arguments = ["--blockdev", "driver=file,node-name=file,filename=\(file)"]
                 if isSlow {
                     arguments += [
                         "--object", "throttle-group,id=slow,x-bps-write=\(slowBytesPerSecond)", "--blockdev",
@@ -40,9 +44,7 @@ struct DiskCopyTests {
                     ]
                 }
                 arguments += ["--export", "type=nbd,id=e,node-name=\(isSlow ? "slow" : "file"),name=disk,writable=on"]
-                servers.append(try SpawnedProgram("/usr/bin/qemu-storage-daemon", arguments, output: "\(bed.folder)/\(kind).log"))
-                for _ in 0..<500 where !FileManager.default.fileExists(atPath: socket) { usleep(10_000) }
-                try #require(chown(socket, bed.user.userID, bed.user.groupID) == 0, "\(socket): \(systemMessage(errno))")
+                servers.append(try await bed.startStorageDaemon(at: socket, arguments))
                 files.append(file)
                 attachments["data\(number)"] = .nbd(socket: socket, export: "disk")
             }
@@ -50,10 +52,7 @@ struct DiskCopyTests {
         }
 
         func signal(_ signal: Int32) { for server in servers { kill(server.processID, signal) } }
-        func end() {
-            signal(SIGKILL)
-            for server in servers { server.wait() }
-        }
+        func end() { for server in servers { server.end() } }
     }
 
     /// Writes through both devices again and again, each time elsewhere.
@@ -80,20 +79,14 @@ struct DiskCopyTests {
     @Test("Discarding or zeroing a whole disk does not fail a backup")
     func largeRequests() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
-        let disks = try Disks(bed, "disk")
+        let disks = try await Disks(bed, "disk")
         defer { disks.end() }
-        let target = try Disks(bed, "target", isSlow: true, slowBytesPerSecond: 5 << 20)
+        let target = try await Disks(bed, "target", isSlow: true, slowBytesPerSecond: 5 << 20)
         defer { target.end() }
-        var definition = Sample.definition(disks: 2)
-        for index in definition.disks.indices { definition.disks[index].byteCount = UInt64(Self.byteCount) }
+        var definition = Self.definition
         definition.freezesForBackup = false
         let machine = Sample.machine(definition)
-        let folder = bed.machineFolder("web1")
-        let settings = Sample.settings(for: definition, folder: folder.path) { disks.attachments[$0.name]! }
-        let process = try await MachineProcess.start(try QEMUCommandLine(machine, on: settings), folder: folder, user: bed.user)
-        do {
-            let local = try await LocalMachine.attach(to: process, machine: machine, state: .starting, logger: Logger(label: "test"))
+        try await bed.withLocalMachine(machine, disks: disks.attachments) { local, process in
             try await local.run()
             let id = UUID()
             let unfrozen = try await local.endingExport(id) {
@@ -108,25 +101,15 @@ struct DiskCopyTests {
             let nodes = try await local.monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
             #expect(nodes.allSatisfy { !$0.hasPrefix("copy-") }, "\(nodes)")
             try await local.end()
-        } catch {
-            try await process.kill()
-            throw error
         }
     }
 
     @Test("Backup plans and replication keep their own bitmaps, and a canceled export leaves nothing in QEMU")
     func bitmaps() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
-        let (disks, target) = (try Disks(bed, "disk"), try Disks(bed, "target"))
+        let (disks, target) = (try await Disks(bed, "disk"), try await Disks(bed, "target"))
         defer { for servers in [disks, target] { servers.end() } }
-        var definition = Sample.definition(disks: 2)
-        for index in definition.disks.indices { definition.disks[index].byteCount = UInt64(Self.byteCount) }
-        let (machine, folder) = (Sample.machine(definition), bed.machineFolder("web1"))
-        let settings = Sample.settings(for: definition, folder: folder.path) { disks.attachments[$0.name]! }
-        let process = try await MachineProcess.start(try QEMUCommandLine(machine, on: settings), folder: folder, user: bed.user)
-        do {
-            let local = try await LocalMachine.attach(to: process, machine: machine, state: .starting, logger: Logger(label: "test"))
+        try await bed.withLocalMachine(Sample.machine(Self.definition), disks: disks.attachments) { local, _ in
             try await local.run()
             // These names are in the QEMU processes and backups of version 0.3.0.
             let (old, new) = (UUID(), UUID())
@@ -153,9 +136,6 @@ struct DiskCopyTests {
             let remaining = try await local.monitor.execute(.queryNamedBlockNodes).flatMap { $0.bitmaps ?? [] }.compactMap(\.name)
             #expect(remaining.sorted() == others.sorted())
             try await local.end()
-        } catch {
-            try await process.kill()
-            throw error
         }
     }
 
@@ -163,23 +143,19 @@ struct DiskCopyTests {
     @Test("During a storage stall, bitmaps are copied, exports wait, and QEMU responds")
     func storageStall() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
-        let (disks, target) = (try Disks(bed, "disk"), try Disks(bed, "target"))
+        let (disks, target) = (try await Disks(bed, "disk"), try await Disks(bed, "target"))
         defer { for servers in [disks, target] { servers.end() } }
-        var definition = Sample.definition(disks: 2)
-        for index in definition.disks.indices { definition.disks[index].byteCount = UInt64(Self.byteCount) }
-        var machine = Sample.machine(definition)
+        var machine = Sample.machine(Self.definition)
         machine.extents["data0"] = Extent(disk: DiskID("LUN2"), byteOffset: 0, byteCount: UInt64(Self.byteCount))
         let (folder, marker) = (bed.machineFolder("web1"), bed.folder + "/stalled")
-        let settings = Sample.settings(for: definition, folder: folder.path) { disks.attachments[$0.name]! }
-        let process = try await MachineProcess.start(try QEMUCommandLine(machine, on: settings), folder: folder, user: bed.user)
+        let settings = Sample.settings(for: machine.definition, folder: folder.path) { disks.attachments[$0.name]! }
         let probe = StorageProbe(timeout: .seconds(1)) { _ in if access(marker, F_OK) == 0 { try await Task.sleep(for: .seconds(60)) } }
         func request(_ command: String) async throws {
             try await onOwnThread("guest") { () throws(any Error) in
-                _ = try TestMonitor(process.folder.eventSocket).human("qemu-io -d /machine/peripheral/disk0/virtio-backend \"\(command)\"")
+                _ = try TestMonitor(folder.eventSocket).human("qemu-io -d /machine/peripheral/disk0/virtio-backend \"\(command)\"")
             }
         }
-        do {
+        try await bed.withProcess(QEMUCommandLine(machine, on: settings)) { process in
             // The guest does not run, because its firmware resets the devices, which drains them.
             let local = try await LocalMachine.attach(
                 to: process, machine: machine, state: .starting, storageProbe: probe, logger: Logger(label: "test"))
@@ -205,9 +181,6 @@ struct DiskCopyTests {
             let nodes = try await local.monitor.execute(.queryNamedBlockNodes).compactMap(\.nodeName)
             #expect(nodes.allSatisfy { !$0.hasPrefix("pass-") }, "\(nodes)")
             try await local.end()
-        } catch {
-            try await process.kill()
-            throw error
         }
     }
 
@@ -215,8 +188,7 @@ struct DiskCopyTests {
     @Test("The copy of a thin disk keeps the blocks that the guest zeroes meanwhile")
     func zeroedDuringCopy() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
-        let (disks, target) = (try Disks(bed, "disk"), try Disks(bed, "target", isSlow: true, slowBytesPerSecond: 8 << 20))
+        let (disks, target) = (try await Disks(bed, "disk"), try await Disks(bed, "target", isSlow: true, slowBytesPerSecond: 8 << 20))
         defer { for servers in [disks, target] { servers.end() } }
         let (image, size) = (bed.folder + "/thin.qcow2", 16 << 20)
         let script =
@@ -225,27 +197,21 @@ struct DiskCopyTests {
         try SpawnedProgram("/bin/sh", ["-c", script], output: bed.folder + "/image.log").wait()
         var definition = Sample.definition(disks: 1)
         (definition.disks[0].byteCount, definition.disks[0].isThin) = (UInt64(Self.byteCount), true)
-        let (machine, folder) = (Sample.machine(definition), bed.machineFolder("web1"))
-        let settings = Sample.settings(for: definition, folder: folder.path) { disks.attachments[$0.name]! }
-        let process = try await MachineProcess.start(try QEMUCommandLine(machine, on: settings), folder: folder, user: bed.user)
-        do {
-            let local = try await LocalMachine.attach(to: process, machine: machine, state: .starting, logger: Logger(label: "test"))
+        let machine = Sample.machine(definition)
+        try await bed.withLocalMachine(machine, disks: disks.attachments) { local, process in
             try await local.copyDisks(to: target.attachments) {
                 await #expect(throws: Never.self) {
                     try await onOwnThread("guest") { () throws(any Error) in
-                        _ = try TestMonitor(folder.eventSocket).human(
+                        _ = try TestMonitor(process.folder.eventSocket).human(
                             #"qemu-io -d /machine/peripheral/disk0/virtio-backend "write -z 15M 1M""#)
                     }
                 }
             } progress: { _ in
             }
             try await local.end()
-            #expect(try String(contentsOfFile: folder.log, encoding: .utf8).contains("wrote 1048576/1048576"))
+            #expect(try String(contentsOfFile: process.folder.log, encoding: .utf8).contains("wrote 1048576/1048576"))
             let isIntact = try Data(contentsOf: URL(filePath: target.files[0])).prefix(size) == Data(repeating: 0x11, count: size)
             #expect(isIntact)
-        } catch {
-            try await process.kill()
-            throw error
         }
     }
 
@@ -254,20 +220,15 @@ struct DiskCopyTests {
     @Test("A backup and a replication pass keep their own instants, and leave nothing in QEMU", arguments: StackEnd.allCases)
     func stacked(_ end: StackEnd) async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
-        let disks = try Disks(bed, "disk")
+        let disks = try await Disks(bed, "disk")
         defer { disks.end() }
-        let lower = try Disks(bed, "lower", isSlow: true)
+        let lower = try await Disks(bed, "lower", isSlow: true)
         defer { lower.end() }
-        let upper = try Disks(bed, "upper", isSlow: true)
+        let upper = try await Disks(bed, "upper", isSlow: true)
         defer { upper.end() }
-        var definition = Sample.definition(disks: 2)
-        for index in definition.disks.indices { definition.disks[index].byteCount = UInt64(Self.byteCount) }
-        let (machine, folder) = (Sample.machine(definition), bed.machineFolder("web1"))
-        let settings = Sample.settings(for: definition, folder: folder.path) { disks.attachments[$0.name]! }
-        let process = try await MachineProcess.start(try QEMUCommandLine(machine, on: settings), folder: folder, user: bed.user)
-        do {
-            var local = try await LocalMachine.attach(to: process, machine: machine, state: .starting, logger: Logger(label: "test"))
+        let machine = Sample.machine(Self.definition)
+        try await bed.withLocalMachine(machine, disks: disks.attachments) { local, process in
+            var local = local
             try await local.run()
             let (backup, pass, socket) = (UUID(), UUID(), local.exportSocket)
             func write(_ pattern: Int, expecting exports: [String: Int]) async throws {
@@ -304,9 +265,6 @@ struct DiskCopyTests {
             try await local.beginPass(UUID(), bitmaps: [:])
             try await write(4, expecting: ["replica/data0": 4])
             try await local.end()
-        } catch {
-            try await process.kill()
-            throw error
         }
     }
 
@@ -326,19 +284,13 @@ struct DiskCopyTests {
     @Test("The guest goes on, and the next copy is whole", arguments: Fault.allCases)
     func fault(_ fault: Fault) async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
-        let disks = try Disks(bed, "disk")
+        let disks = try await Disks(bed, "disk")
         defer { disks.end() }
-        var definition = Sample.definition(disks: 2)
-        for index in definition.disks.indices { definition.disks[index].byteCount = UInt64(Self.byteCount) }
-        let machine = Sample.machine(definition)
-        let folder = bed.machineFolder("web1")
-        let settings = Sample.settings(for: definition, folder: folder.path) { disks.attachments[$0.name]! }
-        let process = try await MachineProcess.start(try QEMUCommandLine(machine, on: settings), folder: folder, user: bed.user)
-        do {
-            var local = try await LocalMachine.attach(to: process, machine: machine, state: .starting, logger: Logger(label: "test"))
+        let machine = Sample.machine(Self.definition)
+        try await bed.withLocalMachine(machine, disks: disks.attachments) { local, process in
+            var local = local
             try await local.run()
-            var target = try Disks(bed, "target", isSlow: true)
+            var target = try await Disks(bed, "target", isSlow: true)
             let copying = Task { [local, target] in try await local.copyDisks(to: target.attachments) { _ in } }
             // QEMU connects to a target on its main loop, so a target that hangs during the setup would block the monitor.
             try await local.awaitFirstJob()
@@ -360,7 +312,7 @@ struct DiskCopyTests {
                 local = try await LocalMachine.attach(to: process, machine: machine, state: .unknown, logger: Logger(label: "test"))
             }
 
-            target = try Disks(bed, "next", isSlow: true)
+            target = try await Disks(bed, "next", isSlow: true)
             let expected = try disks.files.map { try Data(contentsOf: URL(filePath: $0)) }
             let next = Task { [local, target] in try await local.copyDisks(to: target.attachments) { _ in } }
             // From here on the disks are other than what is copied.
@@ -376,9 +328,6 @@ struct DiskCopyTests {
                 #expect(try Data(contentsOf: URL(filePath: file)) == expected, "the copy has what was written later")
             }
             try await local.end()
-        } catch {
-            try await process.kill()
-            throw error
         }
     }
 }
@@ -386,10 +335,6 @@ struct DiskCopyTests {
 extension LocalMachine {
     /// Waits until QEMU has started a block job.
     fileprivate func awaitFirstJob() async throws {
-        let deadline = ContinuousClock.now + .seconds(30)
-        while try await monitor.execute(.queryJobs).isEmpty {
-            try #require(ContinuousClock.now < deadline, "The copy did not start.")
-            try await Task.sleep(for: .milliseconds(5))
-        }
+        try await requireEventually(within: 30, every: 5, "The copy did not start.") { try await !monitor.execute(.queryJobs).isEmpty }
     }
 }

@@ -9,7 +9,6 @@ struct FacilityCheckTests {
     @Test("A working host passes every check and trial")
     func healthy() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         var check = FacilityCheck(user: bed.user, runtime: bed.folder)
         // The host of the tests need not offer these devices to other users.
         (check.tun, check.fuse) = ("/dev/null", "/dev/null")
@@ -22,7 +21,6 @@ struct FacilityCheckTests {
     @Test("A file, device or program that exists but does not work is a fault")
     func faults() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         func file(_ name: String, _ text: String = "data", mode: mode_t) throws -> String {
             let path = "\(bed.folder)/\(name)"
             try text.write(toFile: path, atomically: true, encoding: .utf8)

@@ -10,7 +10,6 @@ struct GenerationIDDeviceTests {
     @Test("QEMU has the ID, and a restarted service finds it again", arguments: ["pc-q35-7.2", "pc-i440fx-7.2"])
     func process(machineType: String) async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let (definition, folder) = (Sample.definition(machineType: machineType, disks: 0), bed.machineFolder("web1"))
         let line = try QEMUCommandLine(definition, layout: .generationID, on: Sample.settings(for: definition, folder: folder.path))
         let process = try await MachineProcess.start(line, folder: folder, user: bed.user)

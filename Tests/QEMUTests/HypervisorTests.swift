@@ -63,7 +63,6 @@ struct HypervisorTests {
     @Test("The module is loaded, and KVM survives a QEMU upgrade with a restart under load")
     func staysOnKVM() async throws {
         let host = try await FakeHost()
-        defer { host.bed.close() }
         let first = try await host.start(.auto)
         #expect(first.status.isKVMWorking && !first.needsRefresh, "\(first.status)")
         #expect(first.vhostNet.problem == "node.yaml has `vhostNet: false`")
@@ -79,7 +78,6 @@ struct HypervisorTests {
     @Test("A slow probe is not cached", arguments: [AccelerationSetting.auto, .kvm])
     func slowProbe(setting: AccelerationSetting) async throws {
         let host = try await FakeHost()
-        defer { host.bed.close() }
         try host.set("slow", true)
         let slow = try await host.start(setting, timeout: .milliseconds(100))
         #expect(!slow.status.isKVMWorking && slow.needsRefresh)
@@ -94,7 +92,6 @@ struct HypervisorTests {
     @Test("A host that has run KVM accepts no VMs while KVM is gone, and recovers without a restart")
     func failsAndRecovers() async throws {
         let host = try await FakeHost()
-        defer { host.bed.close() }
         let hypervisor = try await host.start(.auto)
         let features = hypervisor.status.facts.cpuFeatures
         try host.set("no-module", true)
@@ -113,7 +110,6 @@ struct HypervisorTests {
     @Test("Emulation needs no probe; QEMU's answers are cached, and a damaged cache is replaced")
     func emulation() async throws {
         let host = try await FakeHost()
-        defer { host.bed.close() }
         try "not JSON".write(toFile: host.cache, atomically: true, encoding: .utf8)
         let chosen = try await host.start(.tcg)
         let facts = chosen.status.facts

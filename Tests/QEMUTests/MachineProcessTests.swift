@@ -10,7 +10,6 @@ struct MachineProcessTests {
     @Test("It runs as the machine user, without a way to more, and without our descriptors")
     func confinement() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         // What a careless fork would pass on.
         let leak = open("/etc/hostname", O_RDONLY)
         defer { close(leak) }
@@ -48,7 +47,6 @@ struct MachineProcessTests {
     @Test("It is ready, paused, and has heard from the right definition")
     func ready() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         try await bed.withMachine { process in
             for socket in [process.folder.controlSocket, process.folder.eventSocket] {
                 let monitor = try TestMonitor(socket)
@@ -62,7 +60,6 @@ struct MachineProcessTests {
     @Test("It is adopted by its record, and only while it is the one that wrote it")
     func adoption() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let folder = bed.machineFolder("web1")
         #expect(MachineProcess.adopt(folder: folder, machine: Sample.id) == nil)
         try await bed.withMachine { process in
@@ -90,7 +87,6 @@ struct MachineProcessTests {
     @Test("A process that got a recycled number is never taken for the machine")
     func recycledNumber() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let folder = bed.machineFolder("web1")
         try await bed.withMachine { process in
             let record = try String(contentsOfFile: folder.processRecord, encoding: .utf8)
@@ -116,7 +112,6 @@ struct MachineProcessTests {
     @Test("A QEMU that refuses to start is quoted", arguments: [("enforce", true), ("disk", false)])
     func refusal(what: String, isProcessor: Bool) async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         var definition = Sample.definition(disks: isProcessor ? 0 : 1)
         if isProcessor { definition.cpuModel = "EPYC-Milan" }
         let folder = bed.machineFolder("web1")
@@ -136,7 +131,6 @@ struct MachineProcessTests {
     @Test("A program that is not there, and one that never gets ready, leave nothing running")
     func noProgram() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let folder = bed.machineFolder("web1")
         let commandLine = try QEMUCommandLine(
             Sample.machine(Sample.definition(disks: 0)), on: Sample.settings(for: Sample.definition(disks: 0), folder: folder.path))
@@ -158,7 +152,6 @@ struct MachineProcessTests {
     @Test("A secret reaches QEMU by a file that is gone afterwards, and is on no command line", arguments: [true, false])
     func secrets(succeeds: Bool) async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let folder = bed.machineFolder("web1")
         let definition = Sample.definition(disks: 0)
         var commandLine = try QEMUCommandLine(Sample.machine(definition), on: Sample.settings(for: definition, folder: folder.path))
@@ -189,7 +182,6 @@ struct MachineProcessTests {
     @Test("Starting is not disturbed by what other threads do")
     func startsWhileThreadsComeAndGo() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let commandLine = QEMUCommandLine.plain(["0"])
         let noise = Task.detached { while !Task.isCancelled { await onOwnThread("noise") { () throws(Never) in } } }
         let clock = ContinuousClock()
@@ -208,7 +200,6 @@ struct MachineProcessTests {
     @Test("Waiting for the end can be given up")
     func cancelledWait() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         try await bed.withMachine { process in
             let waiting = Task { await process.waitForEnd() }
             waiting.cancel()
@@ -227,7 +218,6 @@ struct MachineProcessTests {
     @Test("The serial log keeps its end, and a link in its place is not followed")
     func serialLog() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let folder = MachineFolder(path: bed.folder)
         #expect(try folder.shortenSerialLog(beyond: 10, keeping: 5) == false)
         try "0123456789abcdef".write(toFile: folder.serialLog, atomically: false, encoding: .utf8)

@@ -13,7 +13,6 @@ struct MachineUsersTests {
     @Test("What runs and what lies there says who is taken, to a service that knows nothing")
     func claims() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let range = try #require(Self.range)
         func users() -> MachineUsers { MachineUsers(like: bed.user, in: range) }
         let (machine, other) = (UUID(), UUID())
@@ -51,7 +50,6 @@ struct MachineUsersTests {
     @Test("A kernel that only the common user may read is lent, and nothing that it may not read")
     func kernels() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let users = MachineUsers(like: bed.user, in: try #require(Self.range))
         let folder = bed.machineFolder("web1")
         let user = try await users.claim(folder, for: UUID())

@@ -1,5 +1,6 @@
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 @testable import QEMU
@@ -29,7 +30,6 @@ struct MigratedMemoryTests {
     /// - Parameter edit: Changes each QEMU argument.
     private func stalePages(edit: (String) -> String) async throws -> Int {
         let bed = try await TestBed()
-        defer { bed.close() }
         let kernel = bed.folder + "/kernel"
         try Data(PulseGuest.kernel).write(to: URL(filePath: kernel))
         try #require(chmod(kernel, 0o644) == 0)
@@ -54,18 +54,19 @@ struct MigratedMemoryTests {
         let receiver = try TestMonitor(destination.controlSocket)
         _ = try sender.execute("cont")
         // The guest prints one byte for each write.
-        while try Data(contentsOf: URL(filePath: source.serialLog)).count < 200 { try await Task.sleep(for: .milliseconds(20)) }
+        try await requireEventually(within: 120, every: 20) { try Data(contentsOf: URL(filePath: source.serialLog)).count >= 200 }
         let uri = "unix:" + destination.file("memory.sock")
         _ = try receiver.execute("migrate-incoming", ["uri": uri])
         // The guest writes faster than this, so the passes continue until the downtime limit is raised.
         _ = try sender.execute("migrate-set-parameters", ["max-bandwidth": 1_000_000, "downtime-limit": 1])
         _ = try sender.execute("migrate", ["uri": uri])
-        while try receiver.human("info status").contains("inmigrate") {
+        try await requireEventually(within: 300, every: 20) {
+            guard try receiver.human("info status").contains("inmigrate") else { return true }
             let memory = (try sender.execute("query-migrate") as? [String: Any])?["ram"] as? [String: Any]
             if memory?["dirty-sync-count"] as? Int ?? 0 >= 4 {
                 _ = try sender.execute("migrate-set-parameters", ["downtime-limit": 60_000])
             }
-            try await Task.sleep(for: .milliseconds(20))
+            return false
         }
     }
 

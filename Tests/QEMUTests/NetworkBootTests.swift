@@ -1,5 +1,6 @@
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 @testable import QEMU
@@ -9,7 +10,6 @@ struct NetworkBootTests {
     @Test("The firmware downloads its boot file", arguments: AdapterModel.allCases, [Firmware.bios, .uefi])
     func download(model: AdapterModel, firmware: Firmware) async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let content = Data("The content of the boot file".utf8)
         try content.write(to: URL(filePath: bed.folder + "/boot"))
         try #require(chmod(bed.folder + "/boot", 0o644) == 0)
@@ -24,17 +24,14 @@ struct NetworkBootTests {
         let process = try await MachineProcess.start(line, folder: folder, user: bed.user)
         defer { kill(process.processID, SIGKILL) }
         _ = try TestMonitor(folder.controlSocket).execute("cont")
-        let deadline = ContinuousClock.now + .seconds(200)
-        while try Data(contentsOf: URL(filePath: capture)).range(of: content) == nil {
-            try #require(ContinuousClock.now < deadline, "The guest did not download the boot file.")
-            try await Task.sleep(for: .milliseconds(200))
+        try await requireEventually(within: 200, every: 200, "The guest did not download the boot file.") {
+            try Data(contentsOf: URL(filePath: capture)).range(of: content) != nil
         }
     }
 
     @Test("A VM migrates to a node whose ROM file has another size")
     func migration() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let (source, destination) = (bed.machineFolder("source"), bed.machineFolder("destination"))
         let sender = try await MachineProcess.start(commandLine(.virtio, in: source), folder: source, user: bed.user)
         defer { kill(sender.processID, SIGKILL) }
@@ -47,7 +44,7 @@ struct NetworkBootTests {
         let uri = "unix:" + destination.file("memory.sock")
         _ = try monitor.execute("migrate-incoming", ["uri": uri])
         _ = try TestMonitor(source.controlSocket).execute("migrate", ["uri": uri])
-        while try monitor.human("info status").contains("inmigrate") { try await Task.sleep(for: .milliseconds(50)) }
+        try await requireEventually(within: 120, every: 50) { try !monitor.human("info status").contains("inmigrate") }
         let status = try monitor.human("info migrate")
         #expect(status.contains("completed"))
     }

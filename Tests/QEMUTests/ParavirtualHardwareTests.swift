@@ -12,7 +12,6 @@ struct ParavirtualHardwareTests {
     @Test("QEMU builds the balloon and a multiqueue adapter", arguments: ["pc-q35-7.2", "pc-i440fx-7.2"])
     func devices(machineType: String) async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let tree = try await inOwnNamespaces(bed) {
             var definition = Sample.definition(machineType: machineType, disks: 0, interfaces: 1)
             definition.interfaces[0].queues = 4
@@ -58,7 +57,6 @@ struct ParavirtualHardwareTests {
         arguments: [(960 << 10, 1, 40), ((960 << 10) + 1, 1, 42), ((3 << 20) - (64 << 10), 1, 42), (4 << 20, 240, 43)])
     func largeVM(memoryMiB: Int, vcpus: Int, addressBits: Int) async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         var definition = Sample.definition(disks: 0, memoryMiB: memoryMiB)
         // This level is based on an AMD model, for which QEMU moves the memory above 1 TiB.
         (definition.vcpus, definition.cpuModel) = (vcpus, "x86-64-v3")

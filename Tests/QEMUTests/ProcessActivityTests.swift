@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import QEMU
@@ -14,7 +15,7 @@ struct ProcessActivityTests {
         defer { kill(process.processIdentifier, SIGKILL) }
         if !isBusy { try #require(kill(process.processIdentifier, SIGSTOP) == 0) }
         var deadline = ProgressDeadline(for: process.processIdentifier, timeout: .milliseconds(500), periods: 3)
-        while !deadline.hasExpired() { try await Task.sleep(for: .milliseconds(10)) }
+        try await requireEventually(within: 120, every: 10) { deadline.hasExpired() }
         #expect(deadline.elapsedSeconds == (isBusy ? 1.5 : 0.5))
     }
 }

@@ -9,7 +9,6 @@ struct QEMUFactsTests {
     @Test("The probe's guest does its work under TCG, as the machine user")
     func guestIsRight() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         // As a service leaves it that is killed in a probe.
         let forgotten = "/tmp/apus-probe-\(UUID())"
         try FileManager.default.createDirectory(atPath: forgotten, withIntermediateDirectories: false)

@@ -9,7 +9,6 @@ struct RelayStartTests {
     @Test("A QEMU that fails to start leaves no relay")
     func failedQEMU() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         // The relay blocks when it opens this certificate, so it cannot exit by itself.
         try #require(mkfifo(bed.folder + "/server-cert.pem", 0o600) == 0)
         let folder = bed.machineFolder("web1")
@@ -25,7 +24,6 @@ struct RelayStartTests {
     @Test("A sender that exits before it has a destination reports its reason")
     func failedSender() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let folder = bed.machineFolder("web1")
         try folder.create(for: bed.user)
         let sender = try await MemoryStreams(identityFolder: bed.folder, user: bed.user).startSender(of: UUID(), from: folder, to: "n2")

@@ -18,7 +18,6 @@ struct SameMachineTests {
     @Test("Two nodes report the same device tree", arguments: ["pc-q35-7.2", "pc-i440fx-7.2"], [Firmware.bios, .uefi])
     func twoNodes(machineType: String, firmware: Firmware) async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let definition = Sample.definition(machineType: machineType, firmware: firmware, disks: 3, interfaces: 2, vnc: true)
         let first = try await view(of: definition, node: "n1", isIncoming: false, bed: bed)
         let second = try await view(of: definition, node: "other-node", isIncoming: true, bed: bed)
@@ -31,10 +30,10 @@ struct SameMachineTests {
     }
 
     private func view(of definition: VMDefinition, node: String, isIncoming: Bool, bed: TestBed) async throws -> View {
-        try await inOwnNamespaces(bed) {
+        let storage = try await StorageDaemon(bed, name: node, exports: definition.disks.map(\.name))
+        defer { storage.stop() }
+        return try await inOwnNamespaces(bed) {
             let folder = bed.machineFolder(node)
-            let storage = try StorageDaemon(folder: bed.folder, name: node, user: bed.user, exports: definition.disks.map(\.name))
-            defer { storage.stop() }
             _ = try runHere("/sbin/ip", "link", "add", "br0", "type", "bridge")
             let taps = (0..<definition.interfaces.count).map { TapDevice(machine: UUID(), adapter: $0) }
             for (tap, interface) in zip(taps, definition.interfaces) {
@@ -62,21 +61,15 @@ struct StorageDaemon {
     let socket: String
     private let process: SpawnedProgram
 
-    init(folder: String, name: String, user: MachineUser, exports: [String]) throws {
-        socket = "\(folder)/\(name)-data.sock"
-        var arguments = ["--nbd-server", "addr.type=unix,addr.path=\(socket)"]
+    init(_ bed: TestBed, name: String, exports: [String]) async throws {
+        socket = "\(bed.folder)/\(name)-data.sock"
+        var arguments: [String] = []
         for (export, size) in exports.map({ ($0, 256 << 20) }) + [("variables", 1 << 20)] {
             arguments += ["--blockdev", "driver=null-co,node-name=\(export),size=\(size),read-zeroes=on"]
             arguments += ["--export", "type=nbd,id=\(export),node-name=\(export),name=\(export),writable=on"]
         }
-        process = try SpawnedProgram("/usr/bin/qemu-storage-daemon", arguments, output: "\(folder)/\(name)-data.log")
-        for _ in 0..<500 where !FileManager.default.fileExists(atPath: socket) { usleep(10_000) }
-        // Connecting takes write permission on the socket.
-        try #require(chown(socket, user.userID, user.groupID) == 0, "\(socket): \(systemMessage(errno))")
+        process = try await bed.startStorageDaemon(at: socket, arguments)
     }
 
-    func stop() {
-        kill(process.processID, SIGKILL)
-        process.wait()
-    }
+    func stop() { process.end() }
 }

@@ -36,7 +36,6 @@ struct SenderFilterTests {
     @Test("The kernel lets through what is the guest's own, tagged or not, and drops what is not, in a namespace of the test's own")
     func kernel() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let filters: [(name: String, definition: VMDefinition, passes: @Sendable (Frame) -> Bool)] = [
             ("none", Self.definition { _ in }, { _ in true }),
             ("MAC", Self.definition { $0.hasMACFilter = true }, { !$0.isForeignMAC }),

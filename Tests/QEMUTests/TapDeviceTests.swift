@@ -12,7 +12,6 @@ struct TapDeviceTests {
     @Test("A tap is made, plugged in and removed, in a namespace of the test's own")
     func lifecycle() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let tap = TapDevice(machine: Sample.id, adapter: 0)
         try await inOwnNamespaces(bed) {
             _ = try runHere("/sbin/ip", "link", "add", "br0", "type", "bridge")
@@ -42,7 +41,6 @@ struct TapDeviceTests {
     @Test("A tap that a QEMU has open is not taken from it; permissions are explained")
     func refusals() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let tap = TapDevice(machine: Sample.id, adapter: 1)
         try await inOwnNamespaces(bed) {
             _ = try runHere("/sbin/ip", "link", "add", "br0", "type", "bridge")

@@ -1,36 +1,34 @@
 import ClusterModel
 import Foundation
 import Glibc
-import Subprocess
+import Logging
+import Processes
+import TestSupport
 import Testing
 import UnixSockets
 
 @testable import QEMU
+@testable import VMProcess
 
-/// A folder of the test's own, the machine user, and small helpers; `close()` leaves nothing behind.
+/// A folder of the test's own, the machine user, and small helpers. The folder is removed with the last copy of this value.
 struct TestBed {
-    let folder: String
+    private let directory: TemporaryPath
+    var folder: String { directory.path }
     let user: MachineUser
 
     /// - Throws: when not run as root: these tests start real machines as another user.
     init() async throws {
         try #require(geteuid() == 0, "run these tests as root: they start QEMU as an unprivileged user")
         if getpwnam("apus-qemu") == nil {
-            let added = try await run(
-                .name("useradd"), arguments: ["--system", "--no-create-home", "--shell", "/usr/sbin/nologin", "apus-qemu"],
-                output: .discarded, error: .string(limit: 4_096))
-            try #require(getpwnam("apus-qemu") != nil, "useradd: \(added.standardError)")
+            let added = try await runProgram(["useradd", "--system", "--no-create-home", "--shell", "/usr/sbin/nologin", "apus-qemu"])
+            try #require(getpwnam("apus-qemu") != nil, "useradd: \(added.errors)")
         }
         user = try MachineUser(named: "apus-qemu")
-        var template = Array("/tmp/machines-test-XXXXXX".utf8CString)
-        try #require(mkdtemp(&template) != nil)
-        folder = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        directory = try TemporaryPath.directory("qemu", in: "/tmp")
         chmod(folder, 0o755)
     }
 
     func machineFolder(_ name: String) -> MachineFolder { MachineFolder(path: folder + "/machines/" + name) }
-
-    func close() { try? FileManager.default.removeItem(atPath: folder) }
 
     /// Starts the sample machine without disks, ends it again whatever `body` does.
     func withMachine<Result>(
@@ -39,14 +37,39 @@ struct TestBed {
         let machineFolder = machineFolder(definition.name.rawValue)
         let commandLine = try QEMUCommandLine(Sample.machine(definition), on: Sample.settings(for: definition, folder: machineFolder.path))
         let process = try await MachineProcess.start(commandLine, folder: machineFolder, user: user)
-        do {
-            let result = try await body(process)
-            try await process.kill()
-            return result
-        } catch {
+        return try await withCleanup({ try await body(process) }, cleanup: { try await process.kill() })
+    }
+
+    /// Starts a VM whose disks are NBD exports, and attaches to it without running its guest. `body` must end it unless it throws.
+    func withLocalMachine(
+        _ machine: VirtualMachine, named name: String = "web1", disks: [String: DiskAttachment],
+        _ body: (LocalMachine, MachineProcess) async throws -> Void
+    ) async throws {
+        let settings = Sample.settings(for: machine.definition, folder: machineFolder(name).path) { disks[$0.name]! }
+        try await withProcess(QEMUCommandLine(machine, on: settings), named: name) { process in
+            try await body(LocalMachine.attach(to: process, machine: machine, state: .starting, logger: Logger(label: "test")), process)
+        }
+    }
+
+    /// Starts QEMU, and kills it if `body` throws.
+    func withProcess(_ line: QEMUCommandLine, named name: String = "web1", _ body: (MachineProcess) async throws -> Void) async throws {
+        let process = try await MachineProcess.start(line, folder: machineFolder(name), user: user)
+        do { try await body(process) } catch {
             try await process.kill()
             throw error
         }
+    }
+
+    /// Starts QEMU's NBD server, in place of the data-path process, and waits until the VM's user can connect to `socket`.
+    func startStorageDaemon(at socket: String, _ arguments: [String]) async throws -> SpawnedProgram {
+        // The daemon writes its PID file when all exports exist.
+        let options = ["--nbd-server", "addr.type=unix,addr.path=\(socket)", "--pidfile", socket + ".pid"]
+        unlink(socket + ".pid")
+        let daemon = try SpawnedProgram("/usr/bin/qemu-storage-daemon", options + arguments, output: socket + ".log")
+        let isReady = try await eventually(within: 40, every: 10) { access(socket + ".pid", F_OK) == 0 }
+        if !isReady { daemon.end() }
+        try #require(isReady && chown(socket, user.userID, user.groupID) == 0, "\(socket): \(systemMessage(errno))")
+        return daemon
     }
 }
 
@@ -130,6 +153,12 @@ struct SpawnedProgram {
         let error = posix_spawn(&processID, program, &actions, nil, &pointers, environ)
         try #require(error == 0, "\(program): \(systemMessage(error))")
         self.processID = processID
+    }
+
+    /// Kills the program and waits for its end.
+    func end() {
+        kill(processID, SIGKILL)
+        wait()
     }
 
     /// - Returns: the wait status.

@@ -13,7 +13,6 @@ struct VirtioQueueTests {
     @Test("A VM has enlarged queues only on the versions that enlarge them, or with a device that has such a queue")
     func detection() async throws {
         let bed = try await TestBed()
-        defer { bed.close() }
         let (definition, folder) = (Sample.definition(disks: 0), bed.machineFolder("web1"))
         var line = try QEMUCommandLine(definition, layout: .generationID, on: Sample.settings(for: definition, folder: folder.path))
         line.arguments += [

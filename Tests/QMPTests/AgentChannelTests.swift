@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import QMP
@@ -29,7 +30,7 @@ struct AgentChannelTests {
         async let responses = query(server)
         for await _ in received {}
         async let clock = GuestAgent.setClock(at: server.path, within: .seconds(20))
-        while !AgentChannel(socketPath: server.path).hasWaitingCommand { try await Task.sleep(for: .milliseconds(5)) }
+        try await requireEventually(within: 120, every: 5) { AgentChannel(socketPath: server.path).hasWaitingCommand }
         release.signal()
         #expect(await responses == [Self.reply])
         #expect(await clock == .set)

@@ -30,8 +30,7 @@ struct ConnectingTests {
         defer { unlink(path) }
         async let connecting = QMPClient.connect(to: path, logger: quiet)
         try await Task.sleep(for: .milliseconds(100))
-        let late = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let late = try FakeMonitor.afterNegotiation { peer in
             peer.untilClosed()
         }
         try #require(symlink(late.path, path) == 0)
@@ -109,8 +108,7 @@ struct ConnectingTests {
 
     @Test("A process that this one starts does not inherit the connection")
     func notInherited() async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             peer.untilClosed()
         }
         let client = try await QMPClient.connect(to: server.path, logger: quiet)

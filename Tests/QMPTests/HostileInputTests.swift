@@ -52,8 +52,7 @@ struct HostileInputTests {
             eventLine("BLOCK_IO_ERROR", data: "{}"),
         ])
     func nonsense(line: String) async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             _ = try peer.command()
             try peer.line(line)
             peer.untilClosed()
@@ -75,8 +74,7 @@ struct HostileInputTests {
             #"{"status": "running", "running": 1}"#,
         ])
     func wrongType(value: String) async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             try peer.reply(to: peer.command().id, value)
             try peer.reply(to: peer.command().id, runningReply)
             peer.untilClosed()
@@ -94,8 +92,7 @@ struct HostileInputTests {
         "Numbers out of range fail the command, and do not trap",
         arguments: ["-1", "18446744073709551616", "1e300", "1.5", "\"7\""])
     func numbers(number: String) async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             try peer.reply(
                 to: peer.command().id, #"[{"id": "a", "status": "running", "total-progress": 0, "current-progress": \#(number)}]"#)
             peer.untilClosed()
@@ -110,8 +107,7 @@ struct HostileInputTests {
 
     @Test("Replies that nobody asked for are dropped", arguments: [#""c1""#, #""""#, "5", "null", "[]", #""apus-1-1""#])
     func unknownID(id: String) async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             let command = try peer.command()
             try peer.line(#"{"return": {"status": "shutdown", "running": false}, "id": \#(id)}"#)
             try peer.line(#"{"error": {"class": "GenericError", "desc": "not yours"}, "id": \#(id)}"#)
@@ -126,8 +122,7 @@ struct HostileInputTests {
 
     @Test("Packets cut anywhere: byte by byte, and two messages in one")
     func packets() async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             let first = try peer.command().id
             let slowly = "\(eventLine("STOP"))\r\n" + #"{"return": \#(runningReply), "id": "\#(first)"}"# + "\r\n"
             for byte in slowly.utf8 { try peer.send([byte]) }
@@ -150,8 +145,7 @@ struct HostileInputTests {
 
     @Test("Closed in the middle of a reply", arguments: ["", "{", #"{"return": {"status": "running", "running": tr"#])
     func cutReply(start: String) async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             _ = try peer.command()
             try peer.send(start)
         }
@@ -169,8 +163,7 @@ struct HostileInputTests {
 
     @Test("Megabytes without a line end are cut off at the limit", arguments: [UInt8(ascii: "["), UInt8(ascii: "\""), 0, 0xff])
     func endlessLine(byte: UInt8) async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             _ = try peer.command()
             let megabyte = [UInt8](repeating: byte, count: 1 << 20)
             for _ in 0..<40 { try peer.send(megabyte) }
@@ -183,8 +176,7 @@ struct HostileInputTests {
     @Test("A long reply below the limit is taken, nested values below the limit too")
     func longReply() async throws {
         let text = String(repeating: "0123456789abcdef", count: 1 << 18)  // 4 MiB
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             try peer.reply(to: peer.command().id, "\"\(text)\"")
             try peer.line(eventLine("X", data: #"{"a": "# + Self.nested(250) + "}"))
             peer.untilClosed()
@@ -197,8 +189,7 @@ struct HostileInputTests {
 
     @Test("Values that are not known here are kept")
     func unknownValues() async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             try peer.line(eventLine("MIGRATION", data: #"{"status": "teleporting"}"#))
             try peer.line(
                 eventLine("NEW_EVENT", data: #"{"big": 18446744073709551615, "real": -0.5, "none": null, "list": [1, "a", true]}"#))

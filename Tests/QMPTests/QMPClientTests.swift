@@ -25,8 +25,7 @@ struct QMPClientTests {
 
     @Test("A refusal keeps QEMU's class and text")
     func refusal() async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             let command = try peer.command()
             try peer.line(#"{"id": "\#(command.id)", "error": {"class": "DeviceNotFound", "desc": "Device 'x' not found"}}"#)
             try peer.reply(to: peer.command().id, runningReply)
@@ -41,8 +40,7 @@ struct QMPClientTests {
 
     @Test("Replies find their command in whatever order they come")
     func outOfOrder() async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             let commands = try (0..<6).map { _ in try peer.command() }
             for command in commands.reversed() {
                 let line = command.arguments["command-line"] as? String ?? ""
@@ -83,8 +81,7 @@ struct QMPClientTests {
 
     @Test("A subscription after a command starts with the events after it")
     func laterSubscription() async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             try peer.line(eventLine("STOP"))
             for _ in 0..<2 { try peer.reply(to: peer.command().id, runningReply) }
             try peer.line(eventLine("RESUME"))
@@ -105,8 +102,7 @@ struct QMPClientTests {
 
     @Test("A slow reader loses the events that find no room, and is told how many and where")
     func slowReader() async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             let command = try peer.command()
             for pass in 0..<1_000 { try peer.line(eventLine("MIGRATION_PASS", data: #"{"pass": \#(pass)}"#)) }
             try peer.reply(to: command.id, runningReply)
@@ -126,8 +122,7 @@ struct QMPClientTests {
 
     @Test("A deadline passes: timeout, and the late reply confuses nobody")
     func timeout() async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             let late = try peer.command()
             let next = try peer.command()
             try peer.reply(to: late.id, #""late""#)
@@ -148,8 +143,7 @@ struct QMPClientTests {
 
     @Test("Deadlines of any size are taken", arguments: [Duration.seconds(Int64.max), .seconds(-5), .zero])
     func extremeDeadlines(deadline: Duration) async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             if deadline > .zero { try peer.reply(to: peer.command().id, runningReply) }
             peer.untilClosed()
         }
@@ -164,8 +158,7 @@ struct QMPClientTests {
 
     @Test("Cancelling the task ends the wait at once", arguments: [0, 50])
     func cancellation(afterMilliseconds: Int) async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             while try peer.command().name != "stop" {}
             peer.untilClosed()
         }
@@ -178,8 +171,7 @@ struct QMPClientTests {
 
     @Test("A QEMU that owes six replies gets only commands out of band, and the next one when it has answered")
     func outOfBandOvertakes() async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             let owed = try (0..<6).map { _ in try peer.command() }
             let urgent = try peer.command()
             guard urgent.name == "migrate-pause", urgent.isOutOfBand else { return }
@@ -206,8 +198,7 @@ struct QMPClientTests {
 
     @Test("A QEMU that owes too many replies gets no more commands")
     func tooManyUnanswered() async throws {
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             peer.untilClosed()
         }
         let client = try await QMPClient.connect(to: server.path, logger: quiet)
@@ -244,8 +235,7 @@ struct QMPClientTests {
     @Test("The connection lives as long as the client or a stream of its events is held")
     func dropping() async throws {
         let (left, leaving) = AsyncStream.makeStream(of: Void.self)
-        let server = try FakeMonitor { peer, _ in
-            try peer.welcome()
+        let server = try FakeMonitor.afterNegotiation { peer in
             try peer.reply(to: peer.command().id, runningReply)
             // Time for a client that was dropped too early to leave before this event.
             usleep(100_000)

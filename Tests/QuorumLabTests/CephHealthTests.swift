@@ -13,8 +13,6 @@ import Validation
 /// Goal: Apus reports the faults of a real Ceph cluster, waits for it during an update, and reboots no guest because of it.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct CephHealthTests {
-    private let n1 = ClusterStage.n1
-
     @Test("Validation finds provoked faults, and an update waits for Ceph", .timeLimit(.minutes(10)))
     func validationAndUpdate() async throws {
         try await withCluster { stage, ceph in
@@ -91,13 +89,9 @@ struct CephHealthTests {
     }
 
     private func withCluster(_ body: (ClusterStage, LabCeph) async throws -> Void) async throws {
-        let prefix = labPrefix.own
-        try await TestLab.run(prefix: prefix) {
-            let stage = try await ClusterStage.build(
-                prefix: prefix, nodes: 3, hasWitness: false, storage: .ceph, ceph: CephOptions(hasManager: true))
+        try await ClusterStage.run(nodes: 3, hasWitness: false, storage: .ceph, ceph: CephOptions(hasManager: true)) { stage in
             try await stage.settle()
             try await body(stage, try stage.lab.ceph())
-            await stage.close()
         }
     }
 
@@ -113,19 +107,17 @@ struct CephHealthTests {
     /// Waits for a problem of the pool. With nil, it waits until only the replica count is reported.
     private func awaitProblem(_ text: String?, _ stage: ClusterStage) async throws {
         var messages: [String] = []
-        let isReported = try await eventually(within: 120, every: 500) {
+        try await requireEventually(within: 120, every: 500, "Expected \(text ?? "a healthy pool"): \(messages)") {
             messages = await stage.status(n1)?.protection?.problems.filter { $0.volumes == ["csv1"] }.map(\.message) ?? []
             return messages.contains { $0.contains(text ?? "min_size") } && (text != nil || messages.count == 1)
         }
-        try #require(isReported, "Expected \(text ?? "a healthy pool"): \(messages)")
     }
 
     private func awaitEvent(_ text: String, _ stage: ClusterStage) async throws {
         var messages: [String] = []
-        let isRecorded = try await eventually(within: 180, every: 500) {
+        try await requireEventually(within: 180, every: 500, "Expected \(text): \(messages.suffix(10))") {
             messages = try await stage.client(of: n1).events(after: 0).map(\.sentence)
             return messages.contains { $0.contains(text) }
         }
-        try #require(isRecorded, "Expected \(text): \(messages.suffix(10))")
     }
 }

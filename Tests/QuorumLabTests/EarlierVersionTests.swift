@@ -4,7 +4,7 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
-import Subprocess
+import Processes
 import TestSupport
 import Testing
 
@@ -20,19 +20,15 @@ struct EarlierVersionTests {
 
     @Test("0.2.0: its machines, disks, votes and history are there, and it takes new orders", .timeLimit(.minutes(6)))
     func opens() async throws {
-        try await TestLab.run(prefix: Self.prefix) { try await open() }
+        try await TestLab.run(prefix: Self.prefix, nodes: 2) { try await open($0) }
     }
 
-    private func open() async throws {
-        let description = try LabDescription(prefix: Self.prefix, nodeCount: 2, owner: getpid())
-        let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
+    private func open(_ lab: Lab) async throws {
         for node in lab.nodes { try await node.powerOff() }
         try await lab.stopSAN()
         for node in lab.nodes { try FileManager.default.removeItem(atPath: "/run/apus-lab/\(Self.prefix)/\(node.name)/state") }
-        let unpacked = try await Subprocess.run(
-            .name("tar"), arguments: ["-C", "/", "-I", "zstd", "--overwrite", "-xf", Self.archive], output: .discarded,
-            error: .string(limit: 4_096))
-        #expect(unpacked.terminationStatus.isSuccess, "\(unpacked.standardError)")
+        let unpacked = try await runProgram(["tar", "-C", "/", "-I", "zstd", "--overwrite", "-xf", Self.archive])
+        #expect(unpacked.isSuccess, "\(unpacked.errors)")
         try await lab.startSAN()
         for node in lab.nodes { try await node.powerOn() }
 

@@ -51,18 +51,14 @@ extension EvictionTests {
         let name = VMName(unchecked: "web1")
         try await lab.makeVolume()
         let client = NodeClient(socketPath: source.apiSocket).waiting(.seconds(60))
-        let definition = VMDefinition(
-            name: name, id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
-            disks: [VMDisk(name: "root", byteCount: 16 << 20)], interfaces: [])
+        let definition = VMDefinition.sample(name, disks: [VMDisk(name: "root", byteCount: 16 << 20)])
         _ = try await client.createMachine(CreateMachineRequest(definition: definition))
         _ = try await client.startMachine(name)
         let migration = try await client.startMigration(
             MigrationOrder(
                 vm: name, destination: destination.name, kind: .live, maxBlackoutMilliseconds: 1_000, bandwidthBitsPerSecond: nil))
-        var record: MigrationRecord?
-        _ = try await eventually(within: 60) {
-            record = try await client.ownMigrations().first { $0.id == migration.id }?.record
-            return record != nil
+        let record = try await waitForValue(within: 60) {
+            try await client.ownMigrations().first { $0.id == migration.id }?.record
         }
         #expect(record?.outcome == .completed, "\(record?.message ?? "It does not end.")")
         let there = NodeClient(socketPath: destination.apiSocket).waiting(.seconds(60))

@@ -102,17 +102,15 @@ struct EvictionTests {
         }
         #expect(whole?.message.contains("Nothing was changed") == true)
         let second = try lab.node("n2")
-        let filter = try await second.exec(
+        try await second.check(
             ["nft", "table inet deaf { chain inbound { type filter hook input priority 0; tcp dport 7060 drop; }; }"])
-        try #require(filter.isSuccess, "\(filter)")
         try await follow(
             try await client.call(Endpoints.destroyCluster, body: DestroyClusterRequest(name: name, localOnly: false, force: true)), client)
         #expect(try await client.membership().state == .free)
         try await until("who was not told leaves by itself") {
             try await NodeClient(socketPath: second.apiSocket).waiting(.seconds(3)).membership().state == .free
         }
-        let opened = try await second.exec(["nft", "delete", "table", "inet", "deaf"])
-        try #require(opened.isSuccess, "\(opened)")
+        try await second.check(["nft", "delete", "table", "inet", "deaf"])
         try await third.powerOn()
         try await third.waitForService(seconds: 90)
         try await follow(
@@ -136,27 +134,11 @@ struct EvictionTests {
         #expect(problems.isEmpty)
     }
 
-    private func key(of node: LabNode) async throws -> String {
-        let result = try await node.exec(["sha256sum", "/etc/corosync/authkey"])
-        try #require(result.isSuccess, "\(result)")
-        return result.output
-    }
+    private func key(of node: LabNode) async throws -> String { try await node.check(["sha256sum", "/etc/corosync/authkey"]) }
 
     /// A node that leaves its cluster starts its service anew, so the telling may break off in between.
     private func follow(_ change: ClusterChange, _ client: NodeClient) async throws {
-        let end = ContinuousClock.now + .seconds(Self.patience)
-        while true {
-            do {
-                for try await step in try await client.waiting(.seconds(120)).follow(Endpoints.followChange, change.id) {
-                    guard let outcome = step.outcome else { continue }
-                    guard outcome == .done else { throw APIError(.failed, step.message ?? "no reason") }
-                    return
-                }
-            } catch let error as APIError where error.code == .unreachable && ContinuousClock.now < end {
-                try await Task.sleep(for: .milliseconds(300))
-            }
-            try #require(ContinuousClock.now < end, "The node service stopped telling about the change.")
-        }
+        try await client.waiting(.seconds(120)).complete(change)
     }
 
     /// The node that adds another one is killed in the middle: both are as before, and the same order works afterwards.
@@ -216,11 +198,8 @@ struct EvictionTests {
     }
 
     private func until(_ what: String, every interval: Duration = .milliseconds(200), _ isSo: () async throws -> Bool) async throws {
-        let end = ContinuousClock.now + .seconds(Self.patience)
-        while ContinuousClock.now < end {
-            if (try? await isSo()) == true { return }
-            try await Task.sleep(for: interval)
+        try await requireEventually(within: Self.patience, every: Int(interval / .milliseconds(1)), "\(what)") {
+            (try? await isSo()) == true
         }
-        try #require(Bool(false), "not within \(Self.patience) s: \(what)")
     }
 }

@@ -16,8 +16,7 @@ import Testing
 struct ForcedQuorumTests {
     @Test("The witness answers: it is taken from the node that holds it, and no change is lost")
     func witnessIsTaken() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         let winner = try await stage.holder()
         let loser = other(winner)
         let known = try await stage.lastEvent(at: loser)
@@ -51,8 +50,7 @@ struct ForcedQuorumTests {
 
     @Test("The witness does not answer: the other side yields when it returns, and its dropped changes are told")
     func otherSideYields() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         let other = try await stage.holder()
         let node = ClusterStage.nodes.first { $0 != other } ?? other
         let known = try #require(await stage.status(node))

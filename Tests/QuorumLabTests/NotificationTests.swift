@@ -27,13 +27,12 @@ extension ThreeNodeTests {
 
         // Known to all before the leader goes.
         try await client.call(Endpoints.noteEvent, body: NoteEventRequest(sentence: "The first.", severity: .error))
-        let isKnown = try await eventually(within: 60) {
+        try await requireEventually(within: 60) {
             let (status, last) = (
                 try await client.call(Endpoints.receivers).first, try await client.events(after: 0).last { $0.severity > .information }
             )
             return last != nil && status?.sentUpTo ?? 0 >= last?.id ?? 0
         }
-        try #require(isKnown)
 
         let leader = try #require(await stage.status(stage.nodes[0])?.leader)
         let (start, left) = (ContinuousClock.now, stage.others(leader))
@@ -84,10 +83,7 @@ private struct OutsideReceiver {
             """
         server = try lab.san.start(["/usr/bin/python3", "-c", script, file])
         let url = url
-        let isThere = try await eventually(within: 20) {
-            try await lab.san.exec(["curl", "--silent", url, "--output", "/dev/null"]).isSuccess
-        }
-        try #require(isThere)
+        try await requireEventually(within: 20) { try await lab.san.exec(["curl", "--silent", url, "--output", "/dev/null"]).isSuccess }
     }
 
     func close() { server.terminate() }

@@ -9,8 +9,7 @@ extension WitnessFaultTests {
     /// Nobody changes anything meanwhile: the last entry of the log is the one that gave the votes back.
     @Test("Nobody reached the witness for a while, it is back, and both nodes lose power: the one that had no vote meanwhile starts alone")
     func powerCutAfterReturn() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         try await PartitionWatch.during(stage) {
             try await stage.lab.cutSAN()
             let lost = try await stage.wait(ClusterStage.n1, until: "without the witness's vote") { $0.isOpen && $0.votesTotal == 1 }

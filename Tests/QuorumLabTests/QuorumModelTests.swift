@@ -21,8 +21,7 @@ struct QuorumModelTests {
 
     @Test("The witness moves to another disk and back; the cluster is open all the time")
     func replaceDisk() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         try await PartitionWatch.during(stage) {
             let (old, new) = (Self.disk(1), Self.disk(2))
             let again = await #expect(throws: APIError.self) { try await stage.setWitness(.disk(old), at: ClusterStage.n1) }
@@ -41,8 +40,7 @@ struct QuorumModelTests {
 
     @Test("A higher token timeout does not interrupt the quorum")
     func raisedTokenTimeout() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         let raising = Task { try await stage.setQuorum { $0.tokenMilliseconds = 5_000 } }
         // This covers the end of the last proof under the old timeout, and the first echo under the new one.
         var closed: Set<String> = []
@@ -71,18 +69,15 @@ struct QuorumModelTests {
 
     @Test("No witness, then a folder on a share: it holds a copy like a disk, and changes hands like one")
     func fileShare() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         // Every node sees the host's folder at the same place, as it would see a share.
-        let share = NSTemporaryDirectory() + "apus-share-\(UUID())"
-        try FileManager.default.createDirectory(atPath: share, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: share) }
+        let share = try TemporaryPath.directory("share")
         try await PartitionWatch.during(stage) {
             try await stage.setWitness(.none, at: ClusterStage.n1)
             let without = try await stage.wait(ClusterStage.n1, until: "without a witness") { $0.isOpen && $0.witness == nil }
             #expect(without.votesTotal == 1)
             #expect(without.warnings.contains { $0.contains("nodes and no witness") })
-            try await stage.setWitness(.share(share), at: ClusterStage.n1)
+            try await stage.setWitness(.share(share.path), at: ClusterStage.n1)
             try await stage.settle()
             #expect(await stage.status(ClusterStage.n2)?.model == .nodeAndFileShareMajority)
             try await holderDies(stage)
@@ -92,14 +87,13 @@ struct QuorumModelTests {
             #expect(refused?.message.contains("cannot be used with witness file share") == true)
             try await stage.setWitness(.disk(Self.disk(1)), at: ClusterStage.n1)
             try await stage.settle()
-            #expect(try FileManager.default.contentsOfDirectory(atPath: share) == [])
+            #expect(try FileManager.default.contentsOfDirectory(atPath: share.path) == [])
         }
     }
 
     @Test("A disk with something on it is not taken, and the present witness stays")
     func foreignDisk() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         let file = try stage.lab.backingFile(lun: 3)
         let handle = try #require(FileHandle(forWritingAtPath: file))
         try handle.seek(toOffset: 1_080)
@@ -115,8 +109,7 @@ struct QuorumModelTests {
 
     @Test("In maintenance the disk may go: no vote, no alarm")
     func maintenance() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         let known = try await stage.lastEvent(at: ClusterStage.n1)
         let out = try await set(SetQuorumRequest(isWitnessInMaintenance: true), at: ClusterStage.n2)
         #expect(out.isOpen && out.witness?.votes == 0 && out.witness?.holder == nil)
@@ -133,8 +126,7 @@ struct QuorumModelTests {
 
     @Test("With one node up the witness goes into maintenance too: the node has the only vote then")
     func maintenanceWithOneNode() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         let holder = try await stage.holder()
         try await stage.node(other(holder)).powerOff()
         _ = try await stage.wait(holder, until: "open alone") { $0.isOpen && $0.nodes.filter(\.isPresent).count == 1 }
@@ -147,8 +139,7 @@ struct QuorumModelTests {
 
     @Test("Disk Only: either node is enough, as long as the witness answers")
     func diskOnly() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         try await PartitionWatch.during(stage) {
             _ = try await set(SetQuorumRequest(model: .diskOnly), at: ClusterStage.n1)
             for node in ClusterStage.nodes { _ = try await stage.wait(node, until: "Disk Only") { $0.isOpen && $0.votesTotal == 1 } }

@@ -55,8 +55,7 @@ struct ReleaseUpdateTests {
             install -m 755 /run/apus/work /usr/lib/apus/host-update
             install -m 755 /run/apus/systemctl /usr/bin/systemctl
             """
-        let result = try await node.exec(["sh", "-euc", script])
-        try #require(result.isSuccess, "\(result)")
+        try await node.check(["sh", "-euc", script])
     }
 
     /// Polls the status across a restart of the node service, as the CLI of 0.3.0 does, until no update is in progress.
@@ -75,8 +74,7 @@ struct ReleaseUpdateTests {
 
     @Test("One that lacks room is left alone; with room it gets the release, restarts, and takes machines again", .timeLimit(.minutes(4)))
     func release() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         let (client, node) = (try stage.client(of: ClusterStage.n1), try stage.node(ClusterStage.n2))
         try await play(on: node)
         let request = UpdateClusterRequest(packages: nil, release: "trixie", nodes: [ClusterStage.n2])

@@ -83,15 +83,12 @@ struct TwoLinkTests {
         let key = "stats.knet.node2.link\(network == .cluster ? 0 : 1).rx_pong_packets"
         let node = try stage.node(stage.nodes[0])
         var first: Int?
-        let end = ContinuousClock.now + .seconds(ClusterStage.patience)
-        while ContinuousClock.now < end {
+        try await expectEventually(within: ClusterStage.patience, every: 200, "\(network.rawValue) does not answer pings: \(key)") {
             let shown = try await node.exec(["corosync-cmapctl", "-m", "stats", "-g", key])
             let count = shown.output.split(separator: " ").last.flatMap { Int($0.trimmingCharacters(in: .whitespacesAndNewlines)) }
-            if let count, count - (first ?? count) >= 60 { return }
             first = first ?? count
-            try await Task.sleep(for: .milliseconds(200))
+            return count.map { $0 - (first ?? $0) >= 60 } ?? false
         }
-        Issue.record("\(network.rawValue) does not answer pings: \(key)")
     }
 
     /// Waits until a node warns of these networks and no others.
@@ -114,8 +111,7 @@ struct TwoLinkTests {
 struct FourNodeTwoLinkTests {
     @Test("two join two again, some seconds after the cut: the cluster is whole", arguments: [4, 2, 4, 2])
     func rejoin(seconds: Int) async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         let halves = [Array(stage.nodes.prefix(2)), Array(stage.nodes.suffix(2))]
         for network in [LabNetwork.cluster, .cluster2] { try await stage.lab.split(network, into: halves) }
         try await Task.sleep(for: .seconds(seconds))

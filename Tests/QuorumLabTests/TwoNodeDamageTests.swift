@@ -69,8 +69,7 @@ extension TwoNodeTests {
             // Mounted on a node that begins anew: its service must have no file open below.
             let node = try stage.node(struck)
             try stage.signal(struck, SIGSTOP, "apusd")
-            let moved = try await node.exec(["sh", "-c", move])
-            try #require(moved.isSuccess, "\(moved)")
+            try await node.check(["sh", "-c", move])
             try stage.signal(struck, SIGKILL, "apusd")
             try await Task.sleep(for: .milliseconds(300))
             try await stage.settle()

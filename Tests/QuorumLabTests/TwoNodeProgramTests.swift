@@ -51,13 +51,9 @@ extension TwoNodeTests {
             try await stage.wait(open: [holder], "alone")
             try stage.signal(holder, SIGSTOP, "apusd")
             let start = ContinuousClock.now
-            var isQuorate = true
-            while isQuorate, ContinuousClock.now - start < .seconds(ClusterStage.patience) {
-                let tool = try await stage.node(holder).exec(["corosync-quorumtool", "-s"])
-                isQuorate = tool.output.contains(/Quorate: +Yes/)
-                try await Task.sleep(for: .milliseconds(100))
+            try await expectEventually(within: ClusterStage.patience, every: 100, "The witness vote did not expire after the last poll.") {
+                try await !stage.node(holder).exec(["corosync-quorumtool", "-s"]).output.contains(/Quorate: +Yes/)
             }
-            #expect(!isQuorate, "The witness vote did not expire after the last poll.")
             Timetable.note("no quorum any more", after: ContinuousClock.now - start)
             try stage.signal(holder, SIGCONT, "apusd")
             try await stage.wait(open: [holder], "it goes on")

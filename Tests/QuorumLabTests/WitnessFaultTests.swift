@@ -13,8 +13,7 @@ import Testing
 struct WitnessFaultTests {
     @Test("Lost and back: both are events, and the votes follow")
     func lostAndBack() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         let known = try await stage.lastEvent(at: ClusterStage.n1)
         try await PartitionWatch.during(stage) {
             for node in ClusterStage.nodes { try await stage.node(node).cut(.storage) }
@@ -35,8 +34,7 @@ struct WitnessFaultTests {
 
     @Test("One copy on the disk rots: the other one is used")
     func oneSlotRots() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         try await PartitionWatch.during(stage) {
             let survivor = other(try await stage.holder())
             let seconds = try await stage.changeSecondsUntilStop(at: survivor)
@@ -55,8 +53,7 @@ struct WitnessFaultTests {
     /// The header of a copy says how new it was; without it the other copy may be too old to speak for anything.
     @Test("The header of one copy rots while both nodes are off: they write the witness again, and one of them can go on with it")
     func headerRots() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         try await PartitionWatch.during(stage) {
             for node in ClusterStage.nodes { try await stage.node(node).powerOff() }
             let file = try stage.lab.backingFile(lun: 1)
@@ -82,8 +79,7 @@ struct WitnessFaultTests {
 
     @Test("Both copies rot: the nodes go on without it, say so, and another witness mends it")
     func bothSlotsRot() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         let known = try await stage.lastEvent(at: ClusterStage.n1)
         let slots = try WitnessSlots(stage.lab.backingFile(lun: 1))
         for slot in 0..<2 { try slots.damage(slot) }
@@ -102,8 +98,7 @@ struct WitnessFaultTests {
 
     @Test("After a restart of the target, which forgets the reservation, one node holds the witness again")
     func targetRestarts() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         try await PartitionWatch.during(stage) {
             try await stage.lab.restartSAN()
             try await Task.sleep(for: .seconds(3))

@@ -7,8 +7,7 @@ import Testing
 extension WitnessFaultTests {
     @Test("Whoever reads the witness disk finds no key of the cluster there, not from its first seconds either")
     func noKeys() async throws {
-        let stage = try ClusterStage.get()
-        try await stage.settle()
+        let stage = try await ClusterStage.settled()
         let file = try #require(FileHandle(forReadingAtPath: stage.lab.backingFile(lun: 1)))
         defer { try? file.close() }
         // The two copies, as far as anything was ever written there.

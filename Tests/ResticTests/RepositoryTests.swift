@@ -12,10 +12,7 @@ import Testing
 struct RepositoryTests {
     static let piece = 4 << 20
     static let plan = BackupPlanName(unchecked: "nightly")
-    static let machine = VMDefinition(
-        name: VMName(unchecked: "web1"), id: UUID(), memoryMiB: 512, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-        firmware: .bios,
-        disks: [VMDisk(name: "root", byteCount: UInt64(disk(1).count))], interfaces: [])
+    static let machine = VMDefinition.sample("web1", memoryMiB: 512, disks: [VMDisk(name: "root", byteCount: UInt64(disk(1).count))])
 
     /// Zeros, then pieces of their own, and a last one that is not whole.
     static func disk(_ seed: UInt8) -> [UInt8] {
@@ -39,13 +36,11 @@ struct RepositoryTests {
         }
     }
     func withStage(_ body: (Stage) async throws -> Void) async throws {
-        let folder = "/tmp/apus-restic-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
+        let folder = try TemporaryPath.directory("restic", in: "/tmp")
         func repository(_ key: String) -> ResticRepository {
-            ResticRepository(location: folder + "/repository", key: Secret(key), cache: folder + "/cache")
+            ResticRepository(location: folder.path + "/repository", key: Secret(key), cache: folder.path + "/cache")
         }
-        try await body(Stage(folder: folder, repository: repository("fir-tree"), stranger: repository("oak")))
+        try await body(Stage(folder: folder.path, repository: repository("fir-tree"), stranger: repository("oak")))
     }
 
     /// Backs up a disk with these bytes.

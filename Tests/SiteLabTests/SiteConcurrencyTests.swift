@@ -15,8 +15,7 @@ struct SiteConcurrencyTests {
     func bulkCopies() async throws {
         try await TwoSites.run { sites in
             let (hq, dr) = (sites.hq, sites.dr)
-            let repository = "/tmp/apus-concurrent-\(UUID().uuidString.prefix(8))"
-            defer { try? FileManager.default.removeItem(atPath: repository) }
+            let repository = TemporaryPath("concurrent", in: "/tmp")
             try await hq.lab.makeVolume(lun: 3, label: "csv2")
             try await dr.apus("site set hq --volume csv1=csv1 --volume csv2=csv1")
             let guest = try await sites.guest(1)

@@ -19,15 +19,15 @@ struct SiteFailoverTests {
             try await guest.run("dd if=/dev/urandom of=/dev/vdc bs=1M count=16 oflag=direct", at: hq)
             let replicated = guest.lastRecord(at: hq)
             try await guest.replicate()
-            try await dr.rejects("vm start web1", with: "is a replica")
-            try await dr.rejects("replica failover web1 --yes", with: "--force")
+            try await dr.refuse("vm start web1", with: "is a replica")
+            try await dr.refuse("replica failover web1 --yes", with: "--force")
             await #expect(throws: APIError.self) {
                 try await dr.client().call(Endpoints.failOverReplicas, body: SiteFailoverRequest(vms: VMSelection(all: true)))
             }
-            try await hq.rejects("replica failback web1", with: "has the role primary")
+            try await hq.refuse("replica failback web1", with: "has the role primary")
 
             try await sites.link.cut()
-            try await dr.rejects("replica failover web1 --point unknown --yes", with: "does not identify")
+            try await dr.refuse("replica failover web1 --point unknown --yes", with: "does not identify")
             let began = ContinuousClock.now
             let output = try await dr.apus("replica failover web1 --yes")
             print("    The failover took \(ContinuousClock.now - began):\n\(output)")
@@ -38,7 +38,7 @@ struct SiteFailoverTests {
             try await sites.link.restore()
             try await hq.waitForRole(.superseded)
             #expect(try await eventually(within: 60) { guest.node(at: hq) == nil })
-            try await hq.rejects("vm start web1", with: "took over")
+            try await hq.refuse("vm start web1", with: "took over")
 
             let sentBefore = try await sites.link.sentBytes(from: .dr)
             let results: [SiteFailoverResult] = try await hq.json("replica failback web1")
@@ -73,7 +73,7 @@ struct SiteFailoverTests {
             try await dr.apus("replica failover web1 --yes")
             try await hq.powerOn()
             try #require(try await eventually(within: 60) { try await hq.status(of: kept.name)?.note?.contains("replica confirm") == true })
-            try await hq.rejects("vm start web1", with: "replica confirm")
+            try await hq.refuse("vm start web1", with: "replica confirm")
             try await hq.apus("replica confirm web2")
             try await hq.waitUntilRunning(confirmed.name)
             #expect(kept.node(at: hq) == nil)
@@ -83,7 +83,7 @@ struct SiteFailoverTests {
             try await hq.waitForRole(.superseded)
             // The reboot has emptied the runtime directory, and every launch creates this file.
             #expect(try !FileManager.default.fileExists(atPath: hq.node().folder(of: taken.name) + "/serial.log"))
-            try await hq.rejects("replica confirm web1", with: "superseded")
+            try await hq.refuse("replica confirm web1", with: "superseded")
 
             try await hq.apus("vm stop web3 --force")
             try await dr.apus("site remove hq --yes")
@@ -106,7 +106,7 @@ struct SiteFailoverTests {
             try await hq.waitUntilRunning(guest.name)
 
             try await hq.apus("site set dr --if-unreachable wait")
-            try await hq.rejects("vm restart web1 --force", with: "replica confirm")
+            try await hq.refuse("vm restart web1 --force", with: "replica confirm")
             #expect(guest.node(at: hq) != nil)
             try await hq.apus("replica confirm web1")
             try await hq.apus("vm restart web1 --force")
@@ -132,8 +132,8 @@ struct SiteFailoverTests {
             let ports = try await host.exec(["ip", "-o", "link"]).output.matches(of: /master (apus-\S+)/).map { String($0.1) }
             #expect(ports.count == 2 && Set(ports).count == 1, "The bridge has no port besides those of the two copies.")
             #expect(try await host.exec(["cat", "/proc/sys/net/ipv4/conf/\(ports.first ?? "")/arp_ignore"]).output.hasPrefix("8"))
-            try await dr.rejects("replica test web1", with: "already has a test copy")
-            try await dr.rejects("network set failover-test --uplink eth9", with: "cannot have an uplink")
+            try await dr.refuse("replica test web1", with: "already has a test copy")
+            try await dr.refuse("network set failover-test --uplink eth9", with: "cannot have an uplink")
             try await hq.apus("replica sync web1")
 
             try await dr.apus("replica test --all --stop")
@@ -155,12 +155,6 @@ extension TwoSites {
 }
 
 extension TestSite {
-    fileprivate func rejects(_ command: String, with message: String, at location: SourceLocation = #_sourceLocation) async throws {
-        let result = try await attempt(command)
-        #expect(
-            !result.isSuccess && result.errors.contains(message), "\(command): \(result.output) \(result.errors)", sourceLocation: location)
-    }
-
     /// Waits until web1 has a role.
     fileprivate func waitForRole(_ role: ReplicationRole) async throws {
         try #require(try await eventually(within: 90, every: 500) { try await client().call(Endpoints.replicas).first?.role == role })

@@ -15,10 +15,8 @@ import Testing
 struct SiteLargeDiskTests {
     @Test("A writing VM with 16 TiB survives snapshot, backup, replication, migration, failover and restore", .timeLimit(.minutes(30)))
     func lifecycle() async throws {
-        let folder = "/var/tmp/apus-large-\(UUID())"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        let source = try await LabImage.scattered(at: folder + "/source", byteCount: ScatterGuest.byteCount, ranges: 64, rangeMiB: 5)
+        let folder = try TemporaryPath.directory("large", in: "/var/tmp")
+        let source = try await LabImage.scattered(at: folder.path + "/source", byteCount: ScatterGuest.byteCount, ranges: 64, rangeMiB: 5)
 
         try await TwoSites.run(hq: 2, prepare: Self.limitStateDirectories) { sites in
             let (hq, dr) = (sites.hq, sites.dr)
@@ -78,10 +76,9 @@ struct SiteLargeDiskTests {
     }
 
     private func create(_ guest: ScatterGuest) async throws {
-        let definition = VMDefinition(
-            name: guest.name, id: UUID(), memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-            firmware: try await guest.site.lab.guest().directBoot(options: ["apus.scatter=/dev/vda"]),
-            disks: [VMDisk(name: "data", byteCount: ScatterGuest.byteCount, isThin: true)], interfaces: [])
+        let definition = VMDefinition.sample(
+            guest.name, memoryMiB: 256, firmware: try await guest.site.lab.guest().directBoot(options: ["apus.scatter=/dev/vda"]),
+            disks: [VMDisk(name: "data", byteCount: ScatterGuest.byteCount, isThin: true)])
         let client = try guest.site.client(guest.node).waiting(.seconds(600))
         _ = try await client.createMachine(CreateMachineRequest(definition: definition, image: guest.source.name))
         _ = try await client.startMachine(guest.name)
@@ -96,10 +93,9 @@ struct SiteLargeDiskTests {
         try await step("live restore") {
             try await site.apus("backup restore db --as live")
             #expect(try await live.waitForRestart() == restored)
-            let isComplete = try await eventually(within: 600, every: 500) {
+            try await requireEventually(within: 600, every: 500, "The live restore did not complete.") {
                 try await site.client().machine(live.name).machine.origin == nil
             }
-            try #require(isComplete, "The live restore did not complete.")
         }
         try await live.verifyRunning()
     }

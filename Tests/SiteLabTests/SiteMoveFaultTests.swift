@@ -91,8 +91,7 @@ struct SiteMoveFaultTests {
                     // A guest that stays must not wait for the other site to return.
                     if outcome == .stays { try await guest.waitForWrites(at: owner, within: 90) }
                     try await sites.heal()
-                    let hasOneQEMU = try await eventually(within: 120, every: 500) { sites.all.flatMap(guest.processes).count == 1 }
-                    try #require(hasOneQEMU, "\(point)")
+                    try await requireEventually(within: 120, every: 500, "\(point)") { sites.all.flatMap(guest.processes).count == 1 }
                     if outcome == .staysOrMoves { outcome = guest.processes(at: owner).isEmpty ? .moves : .stays }
                     if outcome == .moves || outcome == .rebootsAtDestination { swap(&owner, &other) }
                     if outcome == .rebootsAtSource || outcome == .rebootsAtDestination { boots += 1 }

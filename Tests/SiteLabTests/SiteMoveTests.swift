@@ -176,9 +176,8 @@ extension SiteGuest {
     /// Waits until the VM exists only at one site, without replication.
     fileprivate func waitUntilOnly(at site: TestSite) async throws {
         let other = site.name == "hq" ? sites.dr : sites.hq
-        let isClean = try await eventually(within: 60, every: 500) {
+        try await requireEventually(within: 60, every: 500, "The temporary replication of \(name) was not removed.") {
             try await other.status(of: name) == nil ? try await site.json("replica list", as: [ReplicaStatus].self).isEmpty : false
         }
-        try #require(isClean, "The temporary replication of \(name) was not removed.")
     }
 }

@@ -12,8 +12,7 @@ import Testing
 struct SiteOwnerTests {
     @Test("A restored or recreated VM does not start beside the VM that the other site has taken over", .timeLimit(.minutes(14)))
     func restoredVM() async throws {
-        let repository = FileManager.default.temporaryDirectory.appending(path: "apus-owner-\(UUID())").path
-        defer { try? FileManager.default.removeItem(atPath: repository) }
+        let repository = TemporaryPath("owner")
         try await TwoSites.run { sites in
             let (hq, dr) = (sites.hq, sites.dr)
             let guest = try await sites.guest(1, starts: false) { $0.firmware = .bios }

@@ -12,8 +12,7 @@ import Testing
 struct SiteProtectionTests {
     @Test("A restored VM keeps its policy and replication, and a move warns that its backups end", .timeLimit(.minutes(14)))
     func restoreAndMove() async throws {
-        let repository = FileManager.default.temporaryDirectory.appending(path: "apus-protection-\(UUID())").path
-        defer { try? FileManager.default.removeItem(atPath: repository) }
+        let repository = TemporaryPath("protection")
         try await TwoSites.run { sites in
             let (hq, dr) = (sites.hq, sites.dr)
             let guest = try await sites.guest(1, starts: false)

@@ -17,7 +17,7 @@ struct SiteReplicaTests {
             let (hq, dr) = (sites.hq, sites.dr)
             let guest = try await sites.guest(1, starts: false)
             try await hq.apus("replica add web1 --to dr --every 1h")
-            try await hq.expectRejection(of: "replica sync web1", "apus site set hq --quota")
+            try await hq.refuse("replica sync web1", with: "apus site set hq --quota")
             #expect(try await dr.status(of: guest.name) == nil)
             try await dr.apus("site set hq --quota 200M")
             try await hq.apus("replica sync web1")
@@ -26,19 +26,19 @@ struct SiteReplicaTests {
             for command in [
                 "start web1", "set web1 vcpus=2", "rename web1 other", "clone web1 other", "snapshot create web1 one",
                 "backup web1 /var/lib/apus/copy",
-            ] { try await dr.expectRejection(of: "vm \(command)", "is a replica") }
+            ] { try await dr.refuse("vm \(command)", with: "is a replica") }
             #expect(try await !dr.apus("export").contains("web1"))
 
             let points = try await guest.points(at: dr)
             try await hq.apus("vm set web1 disk.root=300MiB")
-            try await hq.expectRejection(of: "replica sync web1", "quota")
+            try await hq.refuse("replica sync web1", with: "quota")
             try await hq.apus("vm set web1 network.net0=br9")
-            try await hq.expectRejection(of: "replica sync web1", "no mapping for network br9")
+            try await hq.refuse("replica sync web1", with: "no mapping for network br9")
             #expect(try await guest.points(at: dr) == points)
 
             try await dr.apus("site set hq --quota 1G --network br9=br0")
             try await dr.apus("vm delete web1 --yes")
-            try await hq.expectRejection(of: "replica sync web1", "apus vm restore")
+            try await hq.refuse("replica sync web1", with: "apus vm restore")
             try await dr.apus("vm restore web1")
             #expect(try await !guest.points(at: dr).isEmpty)
             try await dr.apus("replica remove web1 --yes")
@@ -59,9 +59,7 @@ struct SiteReplicaTests {
             try small.write(to: URL(filePath: hq.node().stateFolder + "/small.img"))
             let disks = [VMDisk(name: "root", byteCount: 300 << 20, isThin: true), VMDisk(name: "old", byteCount: 20 << 20)]
             var request = CreateMachineRequest(
-                definition: VMDefinition(
-                    name: VMName(unchecked: "db"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-                    firmware: .bios, disks: disks, interfaces: []))
+                definition: VMDefinition.sample("db", disks: disks))
             request.images = ["root": "/var/lib/apus/large.img", "old": "/var/lib/apus/small.img"]
             _ = try await hq.client().createMachine(request)
             try await hq.apus("replica add db --to dr --every 1h")
@@ -107,9 +105,7 @@ struct SiteReplicaTests {
             try Data(repeating: 1, count: 20 << 20).write(to: URL(filePath: hq.node().stateFolder + "/old.img"))
             let disks = [VMDisk(name: "root", byteCount: 4 << 20, isThin: true), VMDisk(name: "old", byteCount: 20 << 20)]
             var request = CreateMachineRequest(
-                definition: VMDefinition(
-                    name: name, id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-                    firmware: .bios, disks: disks, interfaces: []))
+                definition: VMDefinition.sample(name, disks: disks))
             request.images = ["old": "/var/lib/apus/old.img"]
             _ = try await hq.client().createMachine(request)
             try await hq.apus("replica add db --to dr --every 1h --keep 0")
@@ -166,10 +162,9 @@ struct SiteReplicaTests {
             let first = try #require(try await dr.status(of: guest.name)?.owner).rawValue
             let second = first == "n1" ? "n2" : "n1"
             func waitForOwner(_ node: String) async throws {
-                let hasMoved = try await eventually(within: 120, every: 500) {
+                try await requireEventually(within: 120, every: 500, "\(node) did not take over the replica.") {
                     (try? await dr.client(node).machine(guest.name))?.owner?.rawValue == node
                 }
-                try #require(hasMoved, "\(node) did not take over the replica.")
             }
 
             try await dr.apus("node pause \(first) --drain")
@@ -196,9 +191,4 @@ struct SiteReplicaTests {
 
 extension TestSite {
     fileprivate func machine(_ name: VMName) async throws -> VirtualMachine { try await client().machine(name).machine }
-
-    fileprivate func expectRejection(of command: String, _ text: String) async throws {
-        let result = try await attempt(command)
-        #expect(!result.isSuccess && result.errors.replacing("\n", with: " ").contains(text), "\(command): \(result.errors)")
-    }
 }

@@ -87,8 +87,7 @@ struct SiteReplicationTests {
 
     @Test("The replica follows a stopped and a live in-place restore", .timeLimit(.minutes(20)))
     func inPlaceRestore() async throws {
-        let repository = "/tmp/apus-restore-\(UUID().uuidString.prefix(8))"
-        defer { try? FileManager.default.removeItem(atPath: repository) }
+        let repository = TemporaryPath("restore", in: "/tmp")
         try await TwoSites.run { sites in
             let (hq, dr) = (sites.hq, sites.dr)
             let guest = try await sites.guest(1) { $0.disks.append(VMDisk(name: "idle", byteCount: 16 << 20)) }
@@ -135,10 +134,9 @@ struct SiteReplicationTests {
                 for index in definition.disks.indices { definition.disks[index].isThin = true }
             }
             try await hq.apus("replica add web1 --to dr --every 1h --bandwidth 1Mbit")
-            let isCopying = try await eventually(within: 120, every: 500) {
+            try await requireEventually(within: 120, every: 500) {
                 try await hq.json("replica list", as: [ReplicaStatus].self).first?.progress?.sentBytes ?? 0 > 0
             }
-            try #require(isCopying)
             try await hq.apus("vm snapshot create web1 early")
             try await hq.apus("vm backup web1 /var/lib/apus")
             try await hq.apus("vm set web1 disk.data=32M,thin")
@@ -146,10 +144,9 @@ struct SiteReplicationTests {
             try await hq.apus("vm start web1")
             #expect(try await guest.points(at: dr).isEmpty)
 
-            let isListed = try await eventually(within: 60) {
+            try await expectEventually(within: 60) {
                 try await hq.client().tasks().contains { $0.title == "Replicating web1" && $0.cancelRefusal != nil }
             }
-            #expect(isListed)
             try await hq.apus("replica add web1 --to dr --every 1h --bandwidth 1Gbit")
             for _ in 0..<5 {
                 let written = try await guest.waitForWrites(at: hq)
@@ -192,11 +189,10 @@ struct SiteReplicationTests {
                 let before = try await progress()
                 async let sync = hq.apus("replica sync web1")
                 var now = before
-                let isHalfway = try await eventually(within: 120, every: 200) {
+                try await requireEventually(within: 120, every: 200) {
                     now = try await progress()
                     return now.sentBytes - before.sentBytes > 13 << 20
                 }
-                try #require(isHalfway)
                 let total = Double(now.changedBytes - before.changedBytes) / (try #require(now.fraction))
                 // A new limit interrupts the cycle.
                 try await hq.apus("replica add web1 --bandwidth 16Mbit")
@@ -221,12 +217,10 @@ struct SiteReplicationTests {
         try await hq.apus("backup add nightly web1 --to \(repository) --no-verify")
         let before = guest.lastRecord(at: hq)
         async let backup = hq.apus("backup run nightly")
-        var writer: Int32?
-        _ = try await eventually(within: 120, every: 10) {
-            writer = node.member.processes(named: "restic").first {
+        let writer = try await waitForValue(within: 120, every: 10) {
+            node.member.processes(named: "restic").first {
                 (try? String(contentsOfFile: "/proc/\($0)/cmdline", encoding: .utf8))?.contains("machine=web1") == true
             }
-            return writer != nil
         }
         let process = try #require(writer)
         try #require(kill(process, SIGSTOP) == 0)
@@ -286,11 +280,10 @@ struct SiteReplicationTests {
             try await guest.replicate(every: "1h")
             let initial = try await guest.content(of: name, at: sites.dr)
             try await sites.hq.apus("vm start web1")
-            let haveChanged = try await eventually(within: 300, every: 1_000) {
+            try await requireEventually(within: 300, every: 1_000) {
                 let current = try await guest.content(of: name, at: sites.hq)
                 return current[..<tpmOffset] != initial[..<tpmOffset] && current[tpmOffset...] != initial[tpmOffset...]
             }
-            try #require(haveChanged)
             try await sites.hq.apus("vm pause web1")
             try await sites.hq.apus("replica sync web1")
             for disk in [name, "root"] { try await guest.expectEqualContent(of: disk) }
@@ -307,10 +300,9 @@ extension TestSite {
     }
 
     fileprivate func waitForSpoolLease(_ exists: Bool) async throws {
-        let isReached = try await eventually(within: 120, every: 500) {
+        try await expectEventually(within: 120, every: 500, "The spool did not \(exists ? "lease" : "release") volume space.") {
             try await json("disk list", as: [SharedDiskStatus].self).contains { $0.leasedBy != nil } == exists
         }
-        #expect(isReached, "The spool did not \(exists ? "lease" : "release") volume space.")
     }
 }
 

@@ -47,8 +47,7 @@ struct SiteSpaceTests {
             try await dr.apus("replica failover --all --yes")
             _ = try await guest.waitForWrites(at: dr)
             try await guest.run("( (sleep 2; dd if=/dev/zero of=/dev/vdc bs=1M count=2000 oflag=direct) >/dev/null 2>&1 &)", at: dr)
-            let isPaused = try await eventually(within: 180) { try await dr.status(of: guest.name)?.state == .ioError }
-            #expect(isPaused)
+            try await expectEventually(within: 180) { try await dr.status(of: guest.name)?.state == .ioError }
             // Several rounds of the automatic commit.
             try await Task.sleep(for: .seconds(5))
             #expect(try await dr.status(of: guest.name)?.uncommittedFailover != nil)
@@ -84,9 +83,7 @@ struct SiteSpaceTests {
         try await hq.apus("replica sync web1")
         try await hq.powerOff()
         let free = try #require(try await dr.client().disks().compactMap(\.freeByteCount).first)
-        let filler = VMDefinition(
-            name: VMName(unchecked: "filler"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-            firmware: .bios, disks: [VMDisk(name: "root", byteCount: ((free - freeBytes) >> 20) << 20)], interfaces: [])
+        let filler = VMDefinition.sample("filler", disks: [VMDisk(name: "root", byteCount: ((free - freeBytes) >> 20) << 20)])
         _ = try await dr.client().createMachine(CreateMachineRequest(definition: filler))
         let points = try await guest.points(at: dr).map(\.id)
         try #require(points.count > 1)

@@ -19,8 +19,7 @@ struct TwoServerTests {
     }
 
     private func run() async throws {
-        let repository = FileManager.default.temporaryDirectory.appending(path: "apus-two-servers-\(UUID())").path
-        defer { try? FileManager.default.removeItem(atPath: repository) }
+        let repository = TemporaryPath("two-servers")
         try await TwoSites.run(storage: .local) { sites in
             let (hq, dr) = (sites.hq, sites.dr)
             // The lab has completed all steps except the user.

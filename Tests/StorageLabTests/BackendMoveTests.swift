@@ -11,14 +11,10 @@ import Testing
 /// Goal: a guest loses no write and never reboots while its disk moves between data paths.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct BackendMoveTests {
-    private let n1 = ClusterStage.n1
-
     @Test("A writing guest moves from the SAN to Ceph and back, despite kills and a stall", .timeLimit(.minutes(12)))
     func sanAndCeph() async throws {
-        let prefix = labPrefix.own
-        try await TestLab.run(prefix: prefix) {
-            let stage = try await ClusterStage.build(prefix: prefix, nodes: 2, hasWitness: true, storage: .mixed)
-            let shell = ShellLab(lab: stage.lab, folder: "/var/lib/apus")
+        try await ClusterStage.run(nodes: 2, hasWitness: true, storage: .mixed) { stage in
+            let shell = stage.shell
             try await GuestMachine.prepare(stage)
             let guest = try await startGuest(in: stage)
             try await stage.lab.makeCephVolume(label: "csv2")
@@ -38,16 +34,12 @@ struct BackendMoveTests {
             try await verify(guest, isOnSAN: true)
             try await shell.run("apus disk drain csv2 --to csv1; apus disk remove csv2")
             try await verify(guest, isOnSAN: true)
-            await stage.close()
         }
     }
 
     @Test("One server grows into a cluster while its VMs run", .timeLimit(.minutes(12)))
     func growth() async throws {
-        let prefix = labPrefix.own
-        try await TestLab.run(prefix: prefix) {
-            let description = try LabDescription(prefix: prefix, nodeCount: 2, owner: getpid(), storage: .ceph)
-            let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
+        try await TestLab.run(prefix: labPrefix.own, nodes: 2, storage: .ceph) { lab in
             try await lab.formCluster(of: [lab.nodes[0]], witness: .none)
             let (stage, shell) = (ClusterStage(lab, hasWitness: false), ShellLab(lab: lab, folder: "/var/lib/apus"))
             try await lab.makeLocalVolume(label: "local")
@@ -68,7 +60,7 @@ struct BackendMoveTests {
             _ = try await guest.settle()
             // The new node starts its data path in the background.
             try #require(try await eventually(within: 60) { try await !guest.client(ClusterStage.n2).disks().isEmpty })
-            let record = try await guest.record(of: guest.start(to: ClusterStage.n2), on: n1)
+            let record = try await guest.record(of: guest.start(to: ClusterStage.n2))
             try #require(record.outcome == .completed, "\(record.message)")
             try await verify(guest, isOnSAN: false)
             await stage.close()

@@ -13,10 +13,7 @@ import Testing
 struct BackendVolumeTests {
     @Test("One server gets local and Ceph volumes, is restored, and grows to two nodes", .timeLimit(.minutes(12)))
     func lifeCycle() async throws {
-        let prefix = labPrefix.own
-        try await TestLab.run(prefix: prefix) {
-            let description = try LabDescription(prefix: prefix, nodeCount: 2, owner: getpid(), storage: .ceph)
-            let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
+        try await TestLab.run(prefix: labPrefix.own, nodes: 2, storage: .ceph) { lab in
             try await lab.formCluster(of: [lab.nodes[0]], witness: .none)
             let shell = ShellLab(lab: lab, folder: "/var/lib/apus")
             try await addLocal(shell)
@@ -52,14 +49,12 @@ struct BackendVolumeTests {
         let path = shell.lab.localVolumePath("local")
         try await shell.run("mv \(path) \(path).moved")
         for process in shell.lab.nodes[0].member.processes(named: "apus-diskd") { kill(process, SIGKILL) }
-        let isListed = try await eventually(within: 60, every: 500) { try await shell.client.disks().map(\.byteCount) == [0] }
-        try #require(isListed)
+        try await requireEventually(within: 60, every: 500) { try await shell.client.disks().map(\.byteCount) == [0] }
         for command in ["list", "show local"] {
             #expect(try await shell.run("apus disk \(command)").contains("volume local is unreadable: "))
         }
         try await shell.run("mv \(path).moved \(path)")
-        let isReadable = try await eventually(within: 60, every: 500) { try await shell.client.disks().first?.freeByteCount != nil }
-        try #require(isReadable)
+        try await requireEventually(within: 60, every: 500) { try await shell.client.disks().first?.freeByteCount != nil }
     }
 
     private func addCeph(_ shell: ShellLab) async throws {

@@ -11,19 +11,14 @@ import Testing
 /// Goal: Apus returns freed space to Ceph, keeps working in a full pool, and does not fill it further.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct CephSpaceTests {
-    private let n1 = ClusterStage.n1
-    private let n2 = ClusterStage.n2
-
     @Test("Guest discards, removed images and purged VMs return their space", .timeLimit(.minutes(10)))
     func returnedSpace() async throws {
         try await withCluster { stage, shell, ceph in
             try await GuestMachine.prepare(stage)
             let machine = GuestMachine(stage, number: 1, guest: .linux)
-            let definition = VMDefinition(
-                name: machine.name, id: machine.id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-                firmware: try await machine.directBoot(),
-                disks: ["root", "thick", "thin"].map { VMDisk(name: $0, byteCount: 64 << 20, isThin: $0 == "thin" ? true : nil) },
-                interfaces: [])
+            let definition = VMDefinition.sample(
+                machine.name, id: machine.id, memoryMiB: 256, firmware: try await machine.directBoot(),
+                disks: ["root", "thick", "thin"].map { VMDisk(name: $0, byteCount: 64 << 20, isThin: $0 == "thin" ? true : nil) })
             _ = try await shell.client.createMachine(CreateMachineRequest(definition: definition, image: try await machine.bootImage()))
             try await shell.run("apus vm start \(machine.name) --on n1")
             try await machine.awaitRecords(beyond: 0)
@@ -72,11 +67,10 @@ struct CephSpaceTests {
             let ratio = try await (counter("stat_bytes_used", ceph) - 128 * 1_048_576) / counter("stat_bytes", ceph)
             for name in ["nearfull", "backfillfull", "full"] { try await ceph.admin(["osd", "set-\(name)-ratio", "\(ratio)"]) }
             var position = object(16)
-            let isRejected = try await eventually(within: 120, every: 1_000) {
+            try await requireEventually(within: 120, every: 1_000) {
                 position += 4_096
                 return try await !access("one", ["write \(position) 4k"], shell)
             }
-            try #require(isRejected)
             let allocated = try await counter("bluestore_allocated", ceph)
             #expect(try await !access("one", (0..<16).map { "write \(object($0)) 4M" }, shell))
             #expect(try await counter("bluestore_allocated", ceph) - allocated < 4 * 1_048_576)
@@ -89,10 +83,9 @@ struct CephSpaceTests {
             try await shell.run("apus vm migrate two --to n2")
             try await stage.powerOff([n1])
             let client = try stage.client(of: n2)
-            let haveRestarted = try await eventually(within: 180, every: 500) {
+            try await requireEventually(within: 180, every: 500) {
                 try await client.machines().count { $0.state == .running && $0.owner != n1 } == 3
             }
-            try #require(haveRestarted)
             #expect(try await firstObjectByteCount(ceph) == 4 << 20)
 
             let owner = try #require(try await client.machine(VMName("one")).owner)
@@ -111,20 +104,16 @@ struct CephSpaceTests {
             printf 'name: large\\nmemory: 64 MiB\\ndisks: [{ name: root, size: 60 GiB }]\\n' >large.yaml
             apus vm create large.yaml; apus vm delete large --purge --yes
             """)
-        let isDiscarding = try await eventually(within: 120, every: 100) {
+        try await requireEventually(within: 120, every: 100) {
             try await (1..<60 << 30).contains(shell.client.disks().first?.pendingDiscardByteCount ?? 0)
         }
-        try #require(isDiscarding)
         try await shell.run("apus vm create large.yaml; apus vm delete large --purge --yes")
     }
 
     private func withCluster(_ body: (ClusterStage, ShellLab, LabCeph) async throws -> Void) async throws {
-        let prefix = labPrefix.own
-        try await TestLab.run(prefix: prefix) {
-            let stage = try await ClusterStage.build(prefix: prefix, nodes: 3, hasWitness: false, storage: .ceph)
+        try await ClusterStage.run(nodes: 3, hasWitness: false, storage: .ceph) { stage in
             try await stage.settle()
-            try await body(stage, ShellLab(lab: stage.lab, folder: "/var/lib/apus"), try stage.lab.ceph())
-            await stage.close()
+            try await body(stage, stage.shell, try stage.lab.ceph())
         }
     }
 
@@ -161,9 +150,8 @@ struct CephSpaceTests {
     ) async throws {
         let before = try await counter("bluestore_allocated", ceph)
         try await body()
-        let isReturned = try await eventually(within: 120, every: 1_000) {
+        try await expectEventually(within: 120, every: 1_000, sourceLocation: sourceLocation) {
             try await before - counter("bluestore_allocated", ceph) >= mebibytes * 0.75 * 1_048_576
         }
-        #expect(isReturned, sourceLocation: sourceLocation)
     }
 }

@@ -11,8 +11,6 @@ import Testing
 /// Goal: on a volume in a directory, QEMU opens only the files of its own thick disks, and each operation keeps the data.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct DirectoryVolumeTests {
-    private let n1 = ClusterStage.n1
-
     @Test("A writing guest grows, gets a disk, is cloned, moves between volumes and survives a power cut", .timeLimit(.minutes(8)))
     func runningVM() async throws {
         try await withServer { shell in
@@ -101,12 +99,9 @@ struct DirectoryVolumeTests {
     }
 
     private func withServer(_ body: (ShellLab) async throws -> Void) async throws {
-        let prefix = labPrefix.own
         try await LabStorage.$createsDirectories.withValue(true) {
-            try await TestLab.run(prefix: prefix) {
+            try await TestLab.run(prefix: labPrefix.own, nodes: 2, storage: .local) { lab in
                 // `GuestMachine` needs a lab with two nodes. The second one stays outside the cluster.
-                let description = try LabDescription(prefix: prefix, nodeCount: 2, owner: getpid(), storage: .local)
-                let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
                 try await lab.formCluster(of: [lab.nodes[0]], witness: .none)
                 try await lab.makeVolume()
                 try await body(ShellLab(lab: lab, folder: "/var/lib/apus"))
@@ -116,11 +111,10 @@ struct DirectoryVolumeTests {
 
     /// Waits until the restarted node service accepts changes and has the VM running.
     private func awaitRunning(_ guest: GuestMachine, _ shell: ShellLab) async throws {
-        let isRunning = try await eventually(within: 120, every: 500) {
+        try await requireEventually(within: 120, every: 500) {
             guard let status = try? await shell.client.clusterStatus(), status.isOpen else { return false }
             return await guest.seen(from: n1)?.state == .running
         }
-        try #require(isRunning)
     }
 
     private static func files(_ shell: ShellLab) throws -> [String] {

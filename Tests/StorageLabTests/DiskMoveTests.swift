@@ -13,8 +13,6 @@ import Testing
 /// Goal: the guest writes on as if nothing was, and nothing that it wrote is lost, whatever ends in the middle.
 @Suite(.serialized, .machines, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct DiskMoveTests {
-    private let n1 = ClusterStage.n1
-
     private func volumes(_ stage: ClusterStage) async throws -> (old: DiskID, new: DiskID) {
         let disks = try await stage.client(of: n1).disks()
         if !disks.contains(where: { $0.lun == 3 && $0.freeByteCount != nil }) { try await stage.lab.makeVolume(lun: 3, label: "csv2") }
@@ -116,7 +114,6 @@ struct DiskMoveTests {
         #expect(after.good && after.boots == before.boots, "\(after)")
         if disk != old { _ = try await client.call(Endpoints.moveDisks, machine.name, body: MoveDisksRequest(volume: "csv1")) }
         #expect(try await place(of: machine) == old)
-        let isGivenBack = try await eventually(within: 30) { try await client.disks().compactMap(\.freeByteCount) == free }
-        #expect(isGivenBack)
+        try await expectEventually(within: 30) { try await client.disks().compactMap(\.freeByteCount) == free }
     }
 }

@@ -49,8 +49,7 @@ struct FreedSpaceTests {
             try await awaitData(at: start, shell)
             try #require(n2.signal(SIGKILL, processesNamed: "apusd") == 1)
             _ = try await killed
-            let isRemoved = try await eventually(within: 90) { try await shell.client.images().isEmpty }
-            try #require(isRemoved)
+            try await requireEventually(within: 90) { try await shell.client.images().isEmpty }
             try await expectRelease(shell)
 
             try await shell.run("head -c 96M /dev/urandom >base.img")
@@ -71,10 +70,7 @@ struct FreedSpaceTests {
     }
 
     private func withLab(_ body: (ShellLab) async throws -> Void) async throws {
-        let folder = "/tmp/apus-space-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await ShellLab.with(in: folder) { shell in
+        try await ShellLab.with { shell in
             try await shell.run("head -c 96M /dev/urandom >base.img")
             try await throttle(true, shell)
             try await body(shell)
@@ -99,15 +95,13 @@ struct FreedSpaceTests {
     private func awaitData(at offset: UInt64, _ shell: ShellLab) async throws {
         let expected = try FileHandle(forReadingFrom: URL(filePath: shell.folder + "/base.img")).read(upToCount: 512)
         let volume = try FileHandle(forReadingFrom: URL(filePath: shell.lab.backingFile(lun: 2)))
-        let isWritten = try await eventually(within: 90) {
+        try await requireEventually(within: 90) {
             try volume.seek(toOffset: offset)
             return try volume.read(upToCount: 512) == expected
         }
-        try #require(isWritten)
     }
 
     private func expectRelease(_ shell: ShellLab) async throws {
-        let isReleased = try await eventually(within: 90) { try await shell.client.disks().allSatisfy { $0.leasedBy == nil } }
-        try #require(isReleased)
+        try await requireEventually(within: 90) { try await shell.client.disks().allSatisfy { $0.leasedBy == nil } }
     }
 }

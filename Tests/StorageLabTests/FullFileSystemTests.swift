@@ -11,24 +11,16 @@ import Testing
 /// Method: the volume becomes a sparse file on a small tmpfs, like a file on a file system that ignores preallocation.
 @Suite(.enabled(if: geteuid() == 0, "The lab needs root."))
 struct FullFileSystemTests {
-    private let n1 = ClusterStage.n1
-
     @Test("A full file system pauses a guest, which resumes with all of its data", .timeLimit(.minutes(6)))
     func pauseAndResume() async throws {
-        let prefix = labPrefix.own
-        try await TestLab.run(prefix: prefix) {
-            let stage = try await ClusterStage.build(prefix: prefix, nodes: 1, hasWitness: false, storage: .local)
+        try await ClusterStage.run(nodes: 1, hasWitness: false, storage: .local) { stage in
             try await run(on: stage)
-            await stage.close()
         }
     }
 
     private func run(on stage: ClusterStage) async throws {
         let (node, volume) = (try stage.node(n1), stage.lab.localVolumePath("local"))
-        func shell(_ script: String) async throws {
-            let result = try await node.exec(["bash", "-ec", script])
-            try #require(result.isSuccess, "\(script): \(result.errors)")
-        }
+        func shell(_ script: String) async throws { try await node.check(["bash", "-ec", script]) }
         try await stage.lab.makeLocalVolume(label: "local")
         try await shell("truncate -s 1M \(GuestMachine.image); mkdir /run/small; mount -t tmpfs -o size=64M small /run/small")
         let machine = GuestMachine(stage, number: 1)
@@ -39,16 +31,14 @@ struct FullFileSystemTests {
         try await shell("cp --sparse=always \(volume) /run/small/volume; mount --bind /run/small/volume \(volume)")
         node.signal(SIGKILL, processesNamed: "apus-diskd")
         // The start fails until the new data path is connected.
-        let isRunning = try await eventually(within: 60, every: 500) {
+        try await requireEventually(within: 60, every: 500) {
             _ = try? await client.startMachine(machine.name)
             return try await client.machine(machine.name).state == .running
         }
-        try #require(isRunning)
 
         // The remaining space takes the first records of the journal.
         try await shell("fallocate -l $(($(df --output=avail -k /run/small | tail -1) - 128))K /run/small/filler")
-        let isPaused = try await eventually(within: 120, every: 200) { try await client.machine(machine.name).state == .ioError }
-        try #require(isPaused)
+        try await requireEventually(within: 120, every: 200) { try await client.machine(machine.name).state == .ioError }
         let before = machine.lastRecord()
         try await shell("rm /run/small/filler")
         try await machine.awaitRecords(beyond: before + 40)

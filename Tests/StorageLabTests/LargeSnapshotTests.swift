@@ -15,10 +15,7 @@ import Testing
 struct LargeSnapshotTests {
     @Test("Large thin disks get snapshots and clones, running and stopped", .timeLimit(.minutes(15)))
     func snapshotsAndClones() async throws {
-        let folder = "/tmp/apus-large-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await ShellLab.with(in: folder, csvGiB: 1_536) { shell in
+        try await ShellLab.with(csvGiB: 1_536) { shell in
             try await snapshots(shell)
             try await clones(shell)
         }
@@ -56,10 +53,9 @@ struct LargeSnapshotTests {
         do { _ = try await shell.client.call(Endpoints.changeRoom, body: growth) } catch {
             _ = try await NodeClient(socketPath: shell.lab.nodes[1].apiSocket).call(Endpoints.changeRoom, body: growth)
         }
-        let hasGrown = try await eventually(within: 30) {
+        try await requireEventually(within: 30) {
             try await shell.client.machine(name).machine.extents(of: "root").contains { $0.byteCount > 1 << 40 }
         }
-        try #require(hasGrown)
         let extents = try await shell.client.machine(name).machine.extents(of: "root")
         try #require(zip(extents, extents.dropFirst()).allSatisfy { $0.byteOffset + $0.byteCount == $1.byteOffset })
         let (offset, lun) = (extents[0].byteOffset, try shell.lab.backingFile(lun: 2))

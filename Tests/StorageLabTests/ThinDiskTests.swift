@@ -13,16 +13,11 @@ import Testing
 /// Goal: their guests notice nothing of it, nothing that was written is lost, and a volume that is full loses nothing either.
 @Suite(.serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct ThinDiskTests {
-    private let n1 = ClusterStage.n1
-    private let n2 = ClusterStage.n2
-
     /// Runs a machine with a thin disk for its system, and one of 1 GiB for data.
     private func start(_ machine: GuestMachine) async throws -> VMDefinition {
-        let definition = VMDefinition(
-            name: machine.name, id: machine.id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-            firmware: try await machine.directBoot(),
-            disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: true), VMDisk(name: "data", byteCount: 1 << 30, isThin: true)],
-            interfaces: [])
+        let definition = VMDefinition.sample(
+            machine.name, id: machine.id, memoryMiB: 256, firmware: try await machine.directBoot(),
+            disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: true), VMDisk(name: "data", byteCount: 1 << 30, isThin: true)])
         let client = try machine.client(n1)
         let image = try await machine.bootImage()
         let created = try await client.createMachine(CreateMachineRequest(definition: definition, image: image))
@@ -33,8 +28,7 @@ struct ThinDiskTests {
     }
 
     private func awaitBoot(of machine: GuestMachine, on node: NodeName) async throws {
-        let boots = try await eventually(within: 120, every: 500) { try machine.bootCount(on: node) > 0 }
-        try #require(boots, "It does not boot.")
+        try await requireEventually(within: 120, every: 500, "It does not boot.") { try machine.bootCount(on: node) > 0 }
     }
 
     /// Fills 300 MiB; then what stands at their end, read from the disk.
@@ -80,8 +74,7 @@ struct ThinDiskTests {
         let grown = try await client.machine(machine.name)
         #expect(grown.state == .running && grown.machine.extents(of: "data").count > 1, "\(grown)")
         #expect(try await machine.run(Self.read, on: n1) == "end")
-        let record = try await machine.record(of: machine.start(to: n2), on: n1)
-        #expect(record.outcome == .completed, "\(record.message)")
+        try await machine.migrate(to: n2)
         _ = try await machine.settle()
         #expect(try await machine.run(Self.read, on: n2) == "end")
 
@@ -148,9 +141,7 @@ struct ThinDiskTests {
         var fillers: [VMName] = []
         var size = (try await client.disks().compactMap(\.freeByteCount).max() ?? 0) >> 20
         while size >= 64 {
-            let filler = VMDefinition(
-                name: VMName(unchecked: "filler\(fillers.count)"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem",
-                machineType: "pc-q35-7.2", firmware: .bios, disks: [VMDisk(name: "root", byteCount: size << 20)], interfaces: [])
+            let filler = VMDefinition.sample("filler\(fillers.count)", disks: [VMDisk(name: "root", byteCount: size << 20)])
             do throws(APIError) {
                 _ = try await client.createMachine(CreateMachineRequest(definition: filler))
                 fillers.append(filler.name)
@@ -161,12 +152,10 @@ struct ThinDiskTests {
             }
         }
         let writes = Task { try await machine.run(Self.write, on: n1, within: 200) }
-        let stands = try await eventually(within: 60) { try await client.machine(machine.name).state == .ioError }
-        #expect(stands)
-        let isTold = try await eventually(within: 30) {
+        try await expectEventually(within: 60) { try await client.machine(machine.name).state == .ioError }
+        try await expectEventually(within: 30) {
             try await client.events(after: 0).contains { $0.sentence.contains("A thin disk of \(machine.name) cannot grow") }
         }
-        #expect(isTold)
         for filler in fillers { try await client.deleteMachine(filler) }
         #expect(try await writes.value.contains("300+0"))
         #expect(try await machine.run(Self.read, on: n1) == "end")

@@ -11,18 +11,13 @@ import Testing
 /// Goal: a volume is grown, drained and removed while a guest writes, and no data is lost. `Lab/hosts/volumes.sh` covers kernel disks.
 @Suite(.serialized, .machinesWithDirectBoot, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct VolumeLifecycleTests {
-    private let n1 = ClusterStage.n1
-    private let n2 = ClusterStage.n2
-
     /// Runs a shell script in n1's state directory.
     @discardableResult
     private func run(_ script: String) async throws -> String {
         let stage = try MachinesTrait.get().stage
         let programs = URL(filePath: stage.lab.tools.client).deletingLastPathComponent().path
-        let result = try await stage.node(n1).exec(
+        return try await stage.node(n1).check(
             ["sh", "-ec", "PATH=\(programs):$PATH; cd /var/lib/apus; exec 2>&1; " + script], seconds: 240)
-        try #require(result.isSuccess, "\(script): \(result.output)")
-        return result.output
     }
 
     /// Checks that an extent on LUN 3 starts with the file `data`.
@@ -62,9 +57,8 @@ struct VolumeLifecycleTests {
         #expect(old.extents.isEmpty && old.volumeState == .unused)
         for name in [".image/data", "old/root", "spare/extra"] { try await expectData(in: name) }
 
-        let unmapped = try await stage.lab.san.exec(
+        try await stage.lab.san.check(
             "tgtadm --lld iscsi --mode logicalunit --op delete --tid 1 --lun 2".components(separatedBy: " "))
-        try #require(unmapped.isSuccess)
         try await machine.awaitJournal(beyond: machine.journal().last + 50, within: 60)
         let after = try await machine.journal()
         #expect(after.good && after.boots == before.boots, "\(after)")
@@ -73,10 +67,7 @@ struct VolumeLifecycleTests {
         try await run("apus vm restore old --as back; apus vm start back; apus vm stop back --force; apus vm stop spare --force")
 
         try await stage.node(n2).powerOff()
-        let hasFailedOver = try await eventually(within: 90) {
-            await machine.seen(from: n1).map { $0.owner == n1 && $0.state == .running } == true
-        }
-        #expect(hasFailedOver)
+        try await expectEventually(within: 90) { await machine.seen(from: n1).map { $0.owner == n1 && $0.state == .running } == true }
         #expect(try await machine.journal().good)
     }
 

@@ -26,14 +26,11 @@ struct FailureStormTests {
     func storm() async throws {
         let storage = try LabStorage(environment: environment, allowing: [.iscsi, .ceph])
         print("    To replay: make storm SEED=\(Self.seed) MINUTES=\(Self.length / .seconds(60)) STORAGE=\(storage)")
-        let prefix = labPrefix.own
-        try await TestLab.run(prefix: prefix) {
-            let array = BadArray()
-            let stage = try await ClusterStage.build(
-                prefix: prefix, nodes: storage.usualNodeCount, hasWitness: storage.hasSAN, storage: storage, usesMigrationNetwork: true
-            ) {
-                if storage.hasSAN { try await array.stand(before: $0) }
-            }
+        let array = BadArray()
+        try await ClusterStage.run(nodes: storage.usualNodeCount, hasWitness: storage.hasSAN, storage: storage, usesMigrationNetwork: true)
+        {
+            if storage.hasSAN { try await array.stand(before: $0) }
+        } test: { stage in
             try await stage.settle()
             try await GuestMachine.prepare(stage)
             try await stage.pauseExtraNodes()
@@ -47,7 +44,6 @@ struct FailureStormTests {
             for machine in machines { try await machine.awaitRecords(beyond: 0) }
             try await rage(stage, array, machines)
             for machine in machines where machine.isThin { try await machine.checkImage() }
-            await stage.close()
         }
     }
 

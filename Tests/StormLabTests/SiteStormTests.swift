@@ -109,12 +109,11 @@ struct SiteStormTests {
     private func stablePoints(of guest: SiteGuest) async throws -> [RecoveryPoint] {
         var points: [RecoveryPoint] = []
         var problem = "none"
-        let isStable = try await eventually(within: 180, every: 3_000) {
+        try await requireEventually(within: 180, every: 3_000, "dr shows no usable recovery point. Last error: \(problem)") {
             let previous = points
             do { points = try await guest.points(at: guest.sites.dr) } catch { (points, problem) = ([], "\(error)") }
             return !points.isEmpty && points == previous
         }
-        try #require(isStable, "dr shows no usable recovery point. Last error: \(problem)")
         return points
     }
 }

@@ -1,5 +1,5 @@
 import Foundation
-import Subprocess
+import TestSupport
 import Testing
 
 @testable import SwitchoverFrames
@@ -46,13 +46,7 @@ struct TapLab: Sendable {
     func command(_ arguments: String...) async throws { try await Self.run(["-n", namespace] + arguments) }
     private static func ip(_ arguments: String...) async throws { try await run(arguments) }
 
-    private static func run(_ arguments: [String]) async throws {
-        let result = try await Subprocess.run(
-            .name("ip"), arguments: Arguments(arguments), output: .discarded, error: .string(limit: 4_096))
-        guard result.terminationStatus.isSuccess else {
-            throw Failure(description: "ip \(arguments.joined(separator: " ")): \(result.standardError)")
-        }
-    }
+    private static func run(_ arguments: [String]) async throws { try await checkProgram(["ip"] + arguments) }
 
     /// Runs `body` on a thread that is in the namespace, as the node service is in its node's. Sockets made there stay there.
     func inside<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) throws -> Value {

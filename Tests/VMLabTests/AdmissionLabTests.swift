@@ -18,10 +18,7 @@ struct AdmissionLabTests {
 
     @Test("A crash, a stop and a cluster shutdown cancel long work, and a backup completes a revert", .timeLimit(.minutes(10)))
     func pairs() async throws {
-        let folder = "/tmp/apus-admission-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await ShellLab.with(in: folder, csvGiB: 5 << 10) { shell in
+        try await ShellLab.with(csvGiB: 5 << 10) { shell in
             let guest = StepGuest("db", in: shell.lab)
             try await create(in: shell)
             try await backUpAfterInterruptedRevert(guest, shell)

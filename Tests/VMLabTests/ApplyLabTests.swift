@@ -12,7 +12,7 @@ struct ApplyLabTests {
 
     @Test("every field is idempotent and survives an export", .timeLimit(.minutes(15)))
     func fields() async throws {
-        try await withLab { shell in
+        try await ShellLab.with { shell in
             for node in 0...1 { try await shell.run("ip link add spare0 type veth peer name spare1; ip link set spare1 up", on: node) }
             try await shell.run("for name in media virtio-win; do head -c 2M /dev/urandom >$name.img; apus image add $name.img; done")
             let fields = try String(contentsOf: Checkout.url("Tests/ApplyTests/fields.yaml"), encoding: .utf8)
@@ -33,7 +33,7 @@ struct ApplyLabTests {
 
     @Test("a step needs the same permissions as its endpoint, and a rejected plan changes nothing", .timeLimit(.minutes(10)))
     func permissions() async throws {
-        try await withLab { shell in
+        try await ShellLab.with { shell in
             let base = "memory: 64M, disks: [{name: a, size: 4M}]"
             let web = "name: web, \(base), tags: shop, cloudInit"
             try await shell.run(Self.apply("{\(web): {userData: \"#!/bin/secret\"}}\n--- {name: hidden, \(base)}"))
@@ -68,7 +68,7 @@ struct ApplyLabTests {
 
     @Test("Ansible manages a running VM and finds its address", .timeLimit(.minutes(10)))
     func ansible() async throws {
-        try await withLab { shell in
+        try await ShellLab.with { shell in
             try await shell.lab.guest().makeImage(at: shell.folder + "/guest.img", options: [])
             try await Self.add("ansible --role operator", shell)
             try await shell.run(
@@ -90,12 +90,5 @@ struct ApplyLabTests {
         let name = arguments.prefix { $0 != " " }
         try await shell.run("echo 'a long test phrase' >password; apus user add \(arguments) --password-file password")
         try await shell.run("apus user token \(name) test --directory \(name)")
-    }
-
-    private func withLab(_ body: (ShellLab) async throws -> Void) async throws {
-        let folder = "/tmp/apus-apply-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await ShellLab.with(in: folder, body)
     }
 }

@@ -18,17 +18,11 @@ struct CloudImageTests {
         let stage = try MachinesTrait.get().stage
         let machine = GuestMachine(stage, number: 7)
         let client = try machine.client(ClusterStage.n1).waiting(.seconds(300))
-        func run(_ words: [String], seconds: Int = 60) async throws -> String {
-            let result = try await stage.lab.client.exec(words, seconds: seconds)
-            try #require(result.isSuccess, "\(result)")
-            return result.output
-        }
+        func run(_ words: [String], seconds: Int = 60) async throws -> String { try await stage.lab.client.check(words, seconds: seconds) }
         let image = try await stage.lab.cloudImage()
         // The client shares /tmp with the host.
-        let directory = "/tmp/apus-cloud-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
-        defer { try? FileManager.default.removeItem(atPath: directory) }
-        let key = directory + "/key"
+        let directory = try TemporaryPath.directory("cloud", in: "/tmp")
+        let key = directory.path + "/key"
         _ = try await run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "test", "-f", key])
 
         let definition = VMDefinition(

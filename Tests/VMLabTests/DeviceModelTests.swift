@@ -18,10 +18,7 @@ struct DeviceModelTests {
         "A guest is limited, backed up, paused by an I/O error, migrated, moved to another volume and saved",
         arguments: zip([DiskBus.virtioSCSI, .sata, .pvscsi, .ide], [AdapterModel.virtio, .e1000e, .vmxnet3, .e1000]))
     func operations(bus: DiskBus, model: AdapterModel) async throws {
-        let folder = "/tmp/apus-devices-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await ShellLab.with(in: folder) { shell in
+        try await ShellLab.with { shell in
             try await start(bus: bus, model: model, in: shell)
             var last = try await verifyGuest(beyond: 0, in: shell)
             // The destination must build the hot-plugged devices, and none of the pending changes.
@@ -65,17 +62,15 @@ struct DeviceModelTests {
     ///
     /// - Returns: The last record of the journal.
     private func verifyGuest(beyond earlier: UInt64, in shell: ShellLab) async throws -> UInt64 {
-        let responds = try await eventually(within: 90) { try await shell.lab.guestResponds(at: "10.77.1.10") }
-        try #require(responds)
+        try await requireEventually(within: 90) { try await shell.lab.guestResponds(at: "10.77.1.10") }
         var records: [UInt64] = []
-        let writes = try await eventually(within: 90, every: 500) {
+        try await requireEventually(within: 90, every: 500) {
             try await shell.run("rm -rf out; apus vm backup db $PWD/out")
             let journal = try await shell.lab.journalReport(shell.folder + "/out/db-root.img", offset: 0, byteCount: Self.journalByteCount)
             try #require(journal.good && journal.boots == 1 && journal.last >= earlier, "\(journal)")
             records.append(journal.last)
             return journal.last > records[0]
         }
-        try #require(writes)
         return try #require(records.last)
     }
 
@@ -89,19 +84,17 @@ struct DeviceModelTests {
             """#
         let id = try await shell.client.machine(name).machine.definition.id.uuidString
         let command = "strings \(device) | grep instance-id"
-        let result = try await shell.lab.nodes[1].exec(["perl", "-MIO::Socket::UNIX", "-e", script, command, id], seconds: 90)
-        try #require(result.isSuccess, "\(result)")
+        try await shell.lab.nodes[1].check(["perl", "-MIO::Socket::UNIX", "-e", script, command, id], seconds: 90)
     }
 
     private func moveDisks(in shell: ShellLab) async throws {
         try await shell.lab.makeVolume(lun: 3, label: "csv2")
         try await shell.run("apus vm move-disks db csv2", on: 1)
         let target = try await shell.lab.diskID(lun: 3)
-        let isMoved = try await eventually(within: 60, every: 200) {
+        try await requireEventually(within: 60, every: 200) {
             let machine = try await shell.client.machine(name).machine
             return machine.moves == nil && machine.extents["root"]?.disk == target
         }
-        try #require(isMoved)
     }
 
     /// Fails a write after the preflight check, so that only the check at the switchover keeps QEMU from crashing.
@@ -136,8 +129,7 @@ struct DeviceModelTests {
     }
 
     private func wait(for state: VMRunState, in shell: ShellLab) async throws {
-        let isReached = try await eventually(within: 60, every: 200) { try await shell.client.machine(name).state == state }
-        try #require(isReached, "\(state)")
+        try await requireEventually(within: 60, every: 200, "\(state)") { try await shell.client.machine(name).state == state }
     }
 
     /// Runs a command on the second monitor of the QEMU on n1.

@@ -14,10 +14,7 @@ import Testing
 struct EverydayTests {
     @Test("Everyday operations keep the memory and the disks of a guest", .timeLimit(.minutes(15)))
     func pass() async throws {
-        let folder = "/tmp/apus-everyday-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await ShellLab.with(in: folder) { shell in
+        try await ShellLab.with { shell in
             let pass = EverydayPass(shell: shell, guest: StepGuest("db", in: shell.lab))
             try await pass.apply()
             try await pass.limits()

@@ -66,11 +66,10 @@ extension GuestMachine {
     /// Waits for a complete report from the agent and the balloon.
     fileprivate func guestReport(after date: Date) async throws -> GuestInfo {
         var report = GuestInfo()
-        let isComplete = try await eventually(within: 120, every: 500) {
+        try await requireEventually(within: 120, every: 500, "\(report)") {
             report = await seen(from: ClusterStage.n1)?.guest ?? GuestInfo()
             return report.reportedAt ?? date > date && report.memory != nil && !report.interfaces.isEmpty && !report.fileSystems.isEmpty
         }
-        try #require(isComplete, "\(report)")
         return report
     }
 

@@ -15,9 +15,7 @@ extension MachineTests {
         let vm = GuestMachine(try MachinesTrait.get().stage, number: 9)
         try await vm.makeWhole()
         let client = try vm.client(ClusterStage.n1)
-        var definition = VMDefinition(
-            name: vm.name, id: vm.id, memoryMiB: 32, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
-            disks: [VMDisk(name: "root", byteCount: 4 << 20)], interfaces: [])
+        var definition = VMDefinition.sample(vm.name, id: vm.id, memoryMiB: 32, disks: [VMDisk(name: "root", byteCount: 4 << 20)])
         (definition.maxMemoryMiB, definition.maxVCPUs) = (1_024, 4)
         _ = try await client.createMachine(CreateMachineRequest(definition: definition))
         _ = try await client.startMachine(vm.name)
@@ -47,11 +45,10 @@ struct HotAddTests {
         func run(_ command: String) async throws -> String { try await vm.run(command, on: vm.settle(within: 120).node) }
         func wait(until condition: (VMStatus) -> Bool) async throws {
             var status: VMStatus?
-            let isReached = try await eventually(within: 180, every: 500) {
+            try await requireEventually(within: 180, every: 500, "\(String(describing: status))") {
                 status = await vm.seen(from: ClusterStage.n1)
                 return status.map(condition) ?? false
             }
-            try #require(isReached, "\(String(describing: status))")
         }
         try await vm.create(bootsFromDisk: false)
         try await vm.edit { ($0.maxMemoryMiB, $0.maxVCPUs) = (512 << 10, 4) }

@@ -99,7 +99,7 @@ struct ImportTests {
         let file = directory + (source == .vmware ? "/web.vmx" : "/web.json")
         try Data(configuration(of: machine, for: source).utf8).write(to: URL(filePath: file))
 
-        let shell = ShellLab(lab: stage.lab, folder: "/var/lib/apus")
+        let shell = stage.shell
         let conversion =
             source == .vmware ? "vmdk -o subformat=twoGbMaxExtentSparse export.img export/web.vmdk" : "vhdx export.img export/web.vhdx"
         try await shell.run("qemu-img convert -O \(conversion)")

@@ -20,16 +20,13 @@ struct MachineTests {
 
     @Test("a machine moves live and quick; log, disk and both nodes agree", .timeLimit(.minutes(3)))
     func moves() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: ClusterStage.n1)
+        let machine = try await MachinesTrait.machine(on: n1)
         let before = try await machine.settle()
         try await RunWatcher.during(machine) { _ in
-            let live = try await machine.record(of: machine.start(to: ClusterStage.n2), on: ClusterStage.n1)
-            #expect(live.outcome == .completed, "\(live.message)")
+            try await machine.migrate(to: ClusterStage.n2)
             let there = try await machine.settle()
             #expect(there == (ClusterStage.n2, before.epoch + 1))
-            let quick = try await machine.record(of: machine.start(to: ClusterStage.n1, .quick), on: ClusterStage.n2)
-            #expect(quick.outcome == .completed, "\(quick.message)")
+            try await machine.migrate(to: ClusterStage.n1, .quick)
             let back = try await machine.settle()
             #expect(back == (ClusterStage.n1, before.epoch + 2))
         }
@@ -37,7 +34,7 @@ struct MachineTests {
         #expect(report.nodes.map(\.machines) == [1, 0])
         let events = try await machine.client(ClusterStage.n2).events(after: 0)
         #expect(events.filter { $0.kind == .machineMoved }.count >= 2)
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     // VMControllerTests/pauseLimit covers the late case in the standard set.
@@ -70,7 +67,7 @@ struct MachineTests {
         }
         if !isLate, try await machine.settle().node == place { #expect(try machine.processes(on: place) == process, "it was started anew") }
         try await machine.client(place).call(Endpoints.setQuorum, body: SetQuorumRequest(secondsUntilStop: 60))
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     @Test("the service of the source is killed around the commit", .timeLimit(.minutes(4)), arguments: HeldMoment.tested)
@@ -90,7 +87,7 @@ struct MachineTests {
             try await machine.stage.settle()
             _ = try await machine.settle()
         }
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     @Test(
@@ -114,13 +111,12 @@ struct MachineTests {
             try await machine.stage.settle()
             _ = try await machine.settle()
         }
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     @Test("a node that has lost its notes takes its machine up again from the configuration", .timeLimit(.minutes(3)))
     func lostNotes() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: ClusterStage.n2)
+        let machine = try await MachinesTrait.machine(on: n2)
         let before = try await machine.settle()
         let process = try machine.processes(on: ClusterStage.n2)
         try await RunWatcher.during(machine) { _ in
@@ -136,8 +132,7 @@ struct MachineTests {
 
     @Test("a node comes back with a QEMU whose machine belongs elsewhere: it is ended", .timeLimit(.minutes(4)))
     func foreignMachine() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: ClusterStage.n2)
+        let machine = try await MachinesTrait.machine(on: n2)
         try await RunWatcher.during(machine) { _ in
             let node = try machine.stage.node(ClusterStage.n2)
             let (_, held) = try await machine.hold(.resuming, movingTo: ClusterStage.n1)
@@ -153,30 +148,26 @@ struct MachineTests {
             let place = try await machine.settle()
             #expect(place.node == ClusterStage.n1)
         }
-        let told = try await eventually(within: 60) {
+        try await expectEventually(within: 60) {
             try await machine.client(ClusterStage.n1).events(after: 0).contains { $0.sentence.contains("web1 was powered off on n2") }
         }
-        #expect(told)
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     @Test("the coordinator is off: the other node makes volume metadata, and a machine", .timeLimit(.minutes(4)))
     func coordinatorMoves() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: ClusterStage.n2)
+        let machine = try await MachinesTrait.machine(on: n2)
         let new = GuestMachine(machine.stage, number: 3)
         try await machine.stage.node(ClusterStage.n1).powerOff()
         _ = try await machine.stage.wait(ClusterStage.n2, until: "open alone and the coordinator") { report in
             report.isOpen && report.nodes.contains { $0.name == ClusterStage.n2 && $0.isCoordinator }
         }
         // The guest there was paused for a while at most.
-        let runs = try await eventually(within: Self.untilPaused) { await machine.seen(from: ClusterStage.n2)?.state == .running }
-        if !runs { throw MissedDeadline(await machine.story()) }
-        let isMade = try await eventually(within: 60, every: 500) {
+        try await machine.waitUntil(within: Self.untilPaused) { await machine.seen(from: ClusterStage.n2)?.state == .running }
+        try await expectEventually(within: 60, every: 500) {
             do { try await new.create(on: ClusterStage.n2) } catch let error as APIError where error.code == .unreachable { return false }
             return true
         }
-        #expect(isMade)
         try await machine.stage.node(ClusterStage.n1).powerOn()
         try await machine.stage.settle()
         let seen = await new.seen(from: ClusterStage.n1)
@@ -208,21 +199,16 @@ struct MachineTests {
             try await machine.awaitRecords(beyond: machine.lastRecord())
             for network in LabNetwork.ofNode { try await node.restore(network) }
             try await machine.stage.settle()
-            let record = try await machine.record(of: migration, on: source)
+            let record = try await machine.record(of: migration)
             #expect(record.outcome != .completed, "\(record.message)")
             #expect(try await machine.settle().node == holder)
             #expect(!watch.isRunning(on: source))
         }
-        try await checkJournal(machine)
+        try await machine.checkJournal()
     }
 
     private func holder(_ machine: GuestMachine) async throws -> NodeName {
         try await machine.makeWhole()
         return try await machine.stage.holder()
-    }
-
-    private func checkJournal(_ machine: GuestMachine) async throws {
-        let journal = try await machine.journal()
-        #expect(journal.good, "\(journal)")
     }
 }

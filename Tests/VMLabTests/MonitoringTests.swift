@@ -18,12 +18,11 @@ extension MachineTests {
             for node in ClusterStage.nodes {
                 var values: [Double] = []
                 // A value appears when its interval of five minutes has ended.
-                let isRecorded = try await eventually(within: 360, every: 2_000) {
+                try await requireEventually(within: 360, every: 2_000, "\(node): \(values)") {
                     let history = try await machine.client(node).call(Endpoints.loadHistory, definition.id.uuidString, UInt64(1))
                     values = history.curves.first { $0.figure == .memory }?.values ?? []
                     return values.contains { plausible.contains($0) }
                 }
-                try #require(isRecorded, "\(node): \(values)")
                 #expect(values.count == 12)
             }
         }
@@ -31,29 +30,25 @@ extension MachineTests {
 
     @Test("its owner tells what a machine uses; the coordinator alone tells of the cluster", .timeLimit(.minutes(3)))
     func monitoring() async throws {
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: ClusterStage.n2)
+        let machine = try await MachinesTrait.machine(on: n2)
         // Its guest writes to its disk all the time.
         var load: NodeLoad?
-        let isSeen = try await eventually(within: 30) {
+        try await expectEventually(within: 30, "\(String(describing: load))") {
             load = try? await machine.client(ClusterStage.n2).call(Endpoints.load)
             guard let web = load?.machines.first(where: { $0.name == machine.name }) else { return false }
             return web.cpu > 0 && web.writeBytesPerSecond > 0
         }
-        #expect(isSeen, "\(String(describing: load))")
         // It measures every other second, and may have had the machine then.
-        let isGone = try await eventually(within: 10) {
+        try await expectEventually(within: 10) {
             try await machine.client(ClusterStage.n1).call(Endpoints.load).machines.contains { $0.name == machine.name } == false
         }
-        #expect(isGone)
 
         var pages: [NodeName: String] = [:]
-        let isRead = try await eventually(within: 30) {
+        try await expectEventually(within: 30, "\(pages)") {
             for node in ClusterStage.nodes { pages[node] = try await machine.client(node).call(Endpoints.metrics).text }
             // The volume's room is read in the background.
             return pages.values.contains { $0.contains("apus_disk_free_bytes{") }
         }
-        #expect(isRead, "\(pages)")
         func tellers(of start: String) -> [NodeName] {
             pages.filter { $0.value.contains("\n\(start)") }.keys.sorted()
         }

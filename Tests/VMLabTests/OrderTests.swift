@@ -25,11 +25,10 @@ struct OrderTests {
         for machine in try await stage.client(of: ClusterStage.n1).machines() {
             let client = try stage.client(of: ClusterStage.n1).waiting(.seconds(60))
             // One may be on its way up still: somebody of the storm before did not wait for his answer.
-            let isDeleted = try await eventually(within: 60, every: 200) {
+            try await requireEventually(within: 60, every: 200, "\(machine)") {
                 _ = try? await client.stopMachine(machine.machine.name, force: true)
                 return (try? await client.deleteMachine(machine.machine.name)) != nil
             }
-            try #require(isDeleted, "\(machine)")
         }
         let client = try stage.client(of: ClusterStage.n1).waiting(.seconds(60))
         for deleted in try await client.call(Endpoints.deletedMachines) {
@@ -41,9 +40,7 @@ struct OrderTests {
 
     /// - Parameter mebibytes: Of its only disk.
     static func definition(_ name: String, mebibytes: Int) -> VMDefinition {
-        VMDefinition(
-            name: VMName(unchecked: name), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-            firmware: .bios, disks: [VMDisk(name: "root", byteCount: UInt64(mebibytes) << 20)], interfaces: [], onCrash: .restart)
+        VMDefinition.sample(name, disks: [VMDisk(name: "root", byteCount: UInt64(mebibytes) << 20)])
     }
 
     @Test("Machines that are made at the same time, at one node or two, get room of their own", .timeLimit(.minutes(3)))
@@ -70,10 +67,7 @@ struct OrderTests {
         let client = try stage.client(of: ClusterStage.n2).waiting(.seconds(60))
         let definition = Self.definition("twice", mebibytes: 600)
         let first = Task { try await client.createMachine(CreateMachineRequest(definition: definition)) }
-        let isBegun = try await eventually(within: 60, every: 5) {
-            try await client.machines().contains { $0.machine.isIncomplete == true }
-        }
-        #expect(isBegun)
+        try await expectEventually(within: 60, every: 5) { try await client.machines().contains { $0.machine.isIncomplete == true } }
         first.cancel()
         var again = definition
         again.id = UUID()
@@ -83,8 +77,7 @@ struct OrderTests {
             }
             #expect(error?.code == .refused && error?.message.contains("already") == true, "\(String(describing: error))")
         }
-        let isMade = try await eventually(within: 60) { try await client.machine(definition.name).machine.isIncomplete != true }
-        #expect(isMade)
+        try await expectEventually(within: 60) { try await client.machine(definition.name).machine.isIncomplete != true }
         // Its room is its own: the next machine gets other room.
         _ = try await client.createMachine(CreateMachineRequest(definition: Self.definition("next", mebibytes: 64)))
         try await stage.agree()
@@ -96,10 +89,7 @@ struct OrderTests {
         let stage = try await Self.prepare()
         let client = try stage.client(of: ClusterStage.n2).waiting(.seconds(60))
         let order = Task { try await client.createMachine(CreateMachineRequest(definition: Self.definition("half", mebibytes: 900))) }
-        let isBegun = try await eventually(within: 60, every: 5) {
-            try await client.machines().contains { $0.machine.isIncomplete == true }
-        }
-        #expect(isBegun)
+        try await expectEventually(within: 60, every: 5) { try await client.machines().contains { $0.machine.isIncomplete == true } }
         try await stage.powerOff([ClusterStage.n2])
         await #expect(throws: APIError.self) { try await order.value }
         try await stage.powerOn([ClusterStage.n2])
@@ -107,10 +97,9 @@ struct OrderTests {
         try await stage.agree()
         #expect(try await client.machines().isEmpty)
         // A node tells once a second what happened on it.
-        let told = try await eventually(within: 60) {
+        try await expectEventually(within: 60) {
             try await client.events(after: 0).contains { $0.sentence.contains("The incomplete VM half was removed") }
         }
-        #expect(told)
     }
 
     @Test("A storm of orders", .timeLimit(.minutes(6)), arguments: Walk.seeds(TestPart.isAll ? 2 : 1))

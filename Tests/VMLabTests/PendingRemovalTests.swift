@@ -10,13 +10,10 @@ import Testing
 struct PendingRemovalTests {
     @Test("A pending removal survives other operations, completes late, and can be canceled", .timeLimit(.minutes(15)))
     func lifecycle() async throws {
-        let folder = "/tmp/apus-removals-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await ShellLab.with(in: folder) { shell in
+        let folder = try TemporaryPath.directory("removals", in: "/tmp")
+        try await ShellLab.with(in: folder.path) { shell in
             func wait(for text: String, in command: String) async throws {
-                let isShown = try await eventually(within: 60, every: 500) { try await shell.run(command).contains(text) }
-                try #require(isShown, "\(command): \(text)")
+                try await requireEventually(within: 60, every: 500, "\(command): \(text)") { try await shell.run(command).contains(text) }
             }
             try await shell.createMachine("a", mebibytes: 2, isThin: true)
             try await shell.run("apus vm set a disk.spare=2MiB,thin; apus vm start a --on n1")

@@ -52,10 +52,9 @@ struct SavedStateTests {
             let node = try await vm.settle(within: 120).node
             let log = URL(filePath: try vm.folder(on: node) + "/serial.log")
             let known = try Data(contentsOf: log).count
-            let writes = try await eventually(within: 120, every: 200) {
+            try await requireEventually(within: 120, every: 200, "The guest does not write.") {
                 String(decoding: try Data(contentsOf: log).dropFirst(known), as: UTF8.self).contains("JOURNAL ")
             }
-            try #require(writes, "The guest does not write.")
             return try await vm.run("cat /proc/sys/kernel/random/boot_id", on: node, within: 30)
         }
 
@@ -108,7 +107,7 @@ struct SavedStateTests {
         }
         _ = try await guest.client.call(Endpoints.backUpMachine, guest.name, body: BackupRequest(folder: "/var/lib/apus/paused"))
         #expect(try await guest.status.state == .paused && guest.vm.lastRecord() == last)
-        let record = try await guest.vm.record(of: guest.vm.start(to: other(owner)), on: owner)
+        let record = try await guest.vm.record(of: guest.vm.start(to: other(owner)))
         #expect(record.outcome == .completed && !record.isRunning, "\(record.message)")
         try await guest.snapshot("first")
         #expect(try await guest.status.state == .paused)

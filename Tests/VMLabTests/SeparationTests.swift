@@ -32,15 +32,12 @@ extension MachineTests {
 
     @Test("the user of one machine opens nothing of another one on its node", .timeLimit(.minutes(3)))
     func separated() async throws {
-        let n1 = ClusterStage.n1
-        let machine = try MachinesTrait.get()
-        try await machine.bring(to: n1)
+        let machine = try await MachinesTrait.machine(on: n1)
         let node = try machine.stage.node(n1)
         let pair = [GuestMachine(machine.stage, number: 7), GuestMachine(machine.stage, number: 8)]
         for one in pair {
-            let definition = VMDefinition(
-                name: one.name, id: one.id, memoryMiB: 128, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .uefi,
-                disks: [VMDisk(name: "root", byteCount: 1 << 20)], interfaces: [])
+            let definition = VMDefinition.sample(
+                one.name, id: one.id, memoryMiB: 128, firmware: .uefi, disks: [VMDisk(name: "root", byteCount: 1 << 20)])
             _ = try await one.client(n1).createMachine(CreateMachineRequest(definition: definition))
         }
         // Both at once, so that they are given their users at once.

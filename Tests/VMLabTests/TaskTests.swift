@@ -11,13 +11,9 @@ import Testing
 /// Goal: a task can be followed and canceled from a node that does not run it, and its client learns the outcome after a restart.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct TaskTests {
-    private let folder = "/tmp/apus-tasks-\(UUID().uuidString.prefix(8))"
-
     @Test("tasks across nodes and service restarts", .timeLimit(.minutes(8)))
     func acrossNodes() async throws {
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await ShellLab.with(in: folder) { shell in
+        try await ShellLab.with { shell in
             try await shell.createMachine("web", mebibytes: 128)
             try await cancellations(shell)
             try await restarts(shell)
@@ -28,9 +24,7 @@ struct TaskTests {
 
     @Test("clients learn the outcome of work that continues after a restart or a power failure", .timeLimit(.minutes(12)))
     func outcomes() async throws {
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await ShellLab.with(in: folder) { shell in
+        try await ShellLab.with { shell in
             try await shell.createMachine("web", mebibytes: 8)
             try await backupRun(shell)
             try await fileBackup(shell)
@@ -64,8 +58,7 @@ struct TaskTests {
     private func backupRun(_ shell: ShellLab) async throws {
         try await shell.run("apus backup add nightly --to nas --no-verify")
         async let run = shell.run("apus backup run nightly", on: 1)
-        let hasBegun = try await eventually(within: 60) { try await shell.client.tasks().contains { $0.title.hasPrefix("Backing up") } }
-        try #require(hasBegun)
+        try await requireEventually(within: 60) { try await shell.client.tasks().contains { $0.title.hasPrefix("Backing up") } }
         try #require(shell.lab.nodes[1].signal(SIGKILL, processesNamed: "apusd") == 1)
         _ = try await run
         try await awaitQuorum(shell.lab.nodes[1])
@@ -75,8 +68,7 @@ struct TaskTests {
         try await shell.lab.throttleStorage(megabitsPerSecond: 8)
         async let output = shell.run("apus vm backup web interrupted", succeeds: false)
         let history = shell.lab.nodes[0].stateFolder + "/tasks.json"
-        let hasGoal = try await eventually(within: 60) { try String(contentsOfFile: history, encoding: .utf8).contains("backupFiles") }
-        try #require(hasGoal)
+        try await requireEventually(within: 60) { try String(contentsOfFile: history, encoding: .utf8).contains("backupFiles") }
         try #require(shell.lab.nodes[0].signal(SIGKILL, processesNamed: "apusd") == 1)
         try await shell.lab.throttleStorage(megabitsPerSecond: nil)
         #expect(try await output.contains("web.yaml was not created"))
@@ -94,10 +86,9 @@ struct TaskTests {
         let commands = ["vm convert-disks web thin", "vm clone web copy", "vm backup web canceled", "image add ./web.img --name base"]
         for (index, command) in commands.enumerated() {
             let id = try await detach(command, shell)
-            let hasEstimate = try await eventually(within: 60) {
+            try await expectEventually(within: 60, "\(command)") {
                 try await shell.client.call(Endpoints.task, id).task.remainingSeconds != nil
             }
-            #expect(hasEstimate, "\(command)")
             try await shell.run("apus task cancel \(id.uuidString.prefix(8))", on: index == 1 ? 1 : 0)
             #expect(try await shell.run("apus task follow \(id)", on: 1, succeeds: false).contains("canceled by"), "\(command)")
             #expect(try await shell.client.tasks().filter { $0.id == id }.map(\.outcome) == [.cancelled], "\(command)")
@@ -164,14 +155,12 @@ struct TaskTests {
     }
 
     private func reach(_ hold: String) async throws {
-        let isHeld = try await eventually(within: 120) { try String(contentsOfFile: hold, encoding: .utf8) == "reached" }
-        try #require(isHeld)
+        try await requireEventually(within: 120) { try String(contentsOfFile: hold, encoding: .utf8) == "reached" }
         try await Task.sleep(for: .seconds(2))
     }
 
     private func awaitQuorum(_ node: LabNode) async throws {
         let client = NodeClient(socketPath: node.apiSocket)
-        let hasQuorum = try await eventually(within: 90) { (try? await client.clusterStatus().isOpen) == true }
-        try #require(hasQuorum)
+        try await requireEventually(within: 90) { (try? await client.clusterStatus().isOpen) == true }
     }
 }

@@ -7,7 +7,7 @@ import Testing
 struct TemplateLabTests {
     @Test("A template stays unchanged, and its VMs get its data and their own settings", .timeLimit(.minutes(10)))
     func deploy() async throws {
-        try await withLab { shell in
+        try await ShellLab.with { shell in
             try await shell.createMachine("base", mebibytes: 2, isThin: true)
             try await shell.refuse("apus vm deploy base web", with: "is not a template")
             try await shell.run(
@@ -31,7 +31,7 @@ struct TemplateLabTests {
 
     @Test("Simultaneous deployments succeed, also from a UEFI template that has moved", .timeLimit(.minutes(10)))
     func concurrent() async throws {
-        try await withLab { shell in
+        try await ShellLab.with { shell in
             try await shell.createMachine("base", mebibytes: 8, isThin: true)
             try await shell.run("apus vm set base firmware=uefi template=yes; apus vm move base --to n2")
             try await shell.run("apus vm deploy base a --count 10 & apus vm deploy base b --count 10; wait $!")
@@ -44,7 +44,7 @@ struct TemplateLabTests {
 
     @Test("A deployment that fills the volume keeps its complete VMs, and can be continued", .timeLimit(.minutes(10)))
     func partialFailure() async throws {
-        try await withLab(volumeGiB: 1) { shell in
+        try await ShellLab.with(csvGiB: 1) { shell in
             try await shell.createMachine("base", mebibytes: 2)
             try await shell.run("apus vm set base template=yes")
             try await shell.refuse("apus vm deploy base web --count 2 --disk-size 520M", with: "Created: web1. Not created: web2.")
@@ -53,12 +53,5 @@ struct TemplateLabTests {
             try await shell.run("apus vm start web1; apus vm deploy base web2")
             try await shell.compare("web2", with: "base")
         }
-    }
-
-    private func withLab(volumeGiB: UInt64 = 8, _ body: (ShellLab) async throws -> Void) async throws {
-        let folder = "/tmp/apus-templates-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await ShellLab.with(in: folder, csvGiB: volumeGiB, body)
     }
 }

@@ -16,9 +16,6 @@ import Testing
     .serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."),
     .enabled(if: FileManager.default.fileExists(atPath: "/dev/fuse"), "A TPM needs /dev/fuse."), .tags(.failureDetection))
 struct WindowsTests {
-    private let n1 = ClusterStage.n1
-    private let n2 = ClusterStage.n2
-
     /// Gives a command to the TPM, and prints its answer in hexadecimal digits.
     private static func ask(_ bytes: [UInt8]) -> String {
         let text = bytes.map { "\\x" + ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
@@ -93,9 +90,8 @@ struct WindowsTests {
         let stage = try MachinesTrait.get().stage
         try await stage.lab.guest().makeImage(at: stage.node(n1).stateFolder + "/signed.img", options: ["--signed"])
         let machine = GuestMachine(stage, number: 5)
-        var definition = VMDefinition(
-            name: machine.name, id: machine.id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .uefi,
-            disks: [VMDisk(name: "root", byteCount: 64 << 20)], interfaces: [])
+        var definition = VMDefinition.sample(
+            machine.name, id: machine.id, memoryMiB: 256, firmware: .uefi, disks: [VMDisk(name: "root", byteCount: 64 << 20)])
         let client = try machine.client(n1)
         let made = try await client.createMachine(CreateMachineRequest(definition: definition, image: "/var/lib/apus/signed.img")).machine
         // As machines are that an earlier version made.
@@ -129,9 +125,8 @@ struct WindowsTests {
         let stage = try MachinesTrait.get().stage
         try await stage.lab.guest().makeImage(at: stage.node(n1).stateFolder + "/signed.img", options: ["--signed"])
         let machine = GuestMachine(stage, number: 4)
-        var definition = VMDefinition(
-            name: machine.name, id: machine.id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .uefi,
-            disks: [VMDisk(name: "root", byteCount: 64 << 20)], interfaces: [])
+        var definition = VMDefinition.sample(
+            machine.name, id: machine.id, memoryMiB: 256, firmware: .uefi, disks: [VMDisk(name: "root", byteCount: 64 << 20)])
         definition.tpm = true
         let client = try machine.client(n1)
         _ = try await client.createMachine(CreateMachineRequest(definition: definition, image: "/var/lib/apus/signed.img"))
@@ -145,8 +140,7 @@ struct WindowsTests {
             #expect(try await machine.run("ls /sys/class/tpm | wc -l", on: n1) == (secureBoot ? "0" : "1"))
             if round == 0 { #expect(try await machine.run(Self.defineSpace, on: n1).hasPrefix("80020000001300000000")) }
             for node in round < 2 ? [n2, n1] : [] {
-                let record = try await machine.record(of: machine.start(to: node), on: node == n1 ? n2 : n1)
-                #expect(record.outcome == .completed, "\(record.message)")
+                try await machine.migrate(to: node)
                 _ = try await machine.settle()
             }
             if !secureBoot { #expect(try await machine.run(Self.readSpace, on: n1).hasPrefix("80010000003e00000000")) }
@@ -172,7 +166,7 @@ struct WindowsTests {
         let state = try await withTPMState(of: machine, at: 192) { try $0.read(upToCount: 1_024) }
         if isVolumeStale { try await withTPMState(of: machine, at: 192) { try $0.write(contentsOf: Data(count: 1_024)) } }
         try hold.release()
-        let record = try await machine.record(of: migration, on: node == n1 ? n2 : n1)
+        let record = try await machine.record(of: migration)
         #expect(record.outcome == .completed, "\(record.message)")
         _ = try await machine.settle()
         #expect(try writeCount() == writes + (isVolumeStale ? 1 : 0))

@@ -9,15 +9,13 @@ import Validation
 
 extension ValidationLab {
     @Suite("A running cluster") struct RunningCluster {
-        private let n1 = ValidationStage.n1
-        private let n2 = ValidationStage.n2
         private static let prod = ClusterName(unchecked: "prod")
 
         /// Makes a cluster of the lab's nodes for the time of a test, and free nodes of them again.
         private func inCluster(_ body: (ValidationStage, NodeClient) async throws -> Void) async throws {
             let stage = try ValidationStage.get()
             let client = try stage.client(of: n1)
-            do {
+            try await withCleanup {
                 let token = try await stage.client(of: n2).call(Endpoints.makeToken, body: TokenRequest()).token
                 try await follow(
                     try await client.call(
@@ -27,10 +25,8 @@ extension ValidationLab {
                             validation: .skipped)), client)
                 try await settle(client)
                 try await body(stage, client)
+            } cleanup: {
                 try await destroy(stage)
-            } catch {
-                try await destroy(stage)
-                throw error
             }
         }
 
@@ -62,8 +58,7 @@ extension ValidationLab {
 
         /// - Returns: The change as it ended.
         @discardableResult private func follow(_ change: ClusterChange, _ client: NodeClient) async throws -> ClusterChange {
-            var last = change
-            for try await now in try await client.follow(Endpoints.followChange, change.id) { last = now }
+            let last = try await client.wait(for: change)
             try #require(last.outcome == .done, "\(last.message ?? "\(last)")")
             return last
         }
@@ -104,11 +99,10 @@ extension ValidationLab {
                 #expect(copy == healthy)
 
                 try await stage.node(n2).powerOff()
-                let isSeen = try await eventually(within: 90) {
+                try await expectEventually(within: 90, "n1 does not see that n2 is gone") {
                     guard let status = try? await client.clusterStatus() else { return false }
                     return status.isOpen && status.nodes.contains { $0.name == n2 && $0.state == .down }
                 }
-                #expect(isSeen, "n1 does not see that n2 is gone")
                 let lonely = try await validate(["cluster/nodes", "cluster/quorum", "cluster/roles"], client)
                 let down = try lonely.findings("cluster/nodes", .failure)
                 #expect(down.map(\.subject) == [.node(n2)])
@@ -118,10 +112,9 @@ extension ValidationLab {
 
                 try await stage.node(n2).powerOn()
                 try await stage.node(n2).waitForService(seconds: 90)
-                let hasFetched = try await eventually(within: 120) {
+                try await expectEventually(within: 120, "n2 does not fetch the report of the time when it was off") {
                     (try? await stage.client(of: n2).call(Endpoints.keptReports))?.contains { $0.id == lonely.id } == true
                 }
-                #expect(hasFetched, "n2 does not fetch the report of the time when it was off")
             }
         }
     }

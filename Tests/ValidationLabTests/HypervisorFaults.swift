@@ -7,8 +7,6 @@ import Validation
 
 extension ValidationLab {
     @Suite("Guests") struct Guests {
-        private let n1 = ValidationStage.n1
-        private let n2 = ValidationStage.n2
         /// As proc(5), `comm`, shortens the program's name.
         private static let qemu = "qemu-system-x86"
 
@@ -20,8 +18,7 @@ extension ValidationLab {
             let node = try stage.node(name)
             return try await stage.breaking {
                 let script = "set -e; \(command) > /run/apus/in-its-place; chmod 755 /run/apus/in-its-place; "
-                let result = try await node.exec(["sh", "-c", script + "mount --bind /run/apus/in-its-place \(path)"])
-                try #require(result.isSuccess, "\(result.errors)")
+                try await node.check(["sh", "-c", script + "mount --bind /run/apus/in-its-place \(path)"])
             } mending: {
                 // Nothing is mounted there when breaking it failed half-way.
                 _ = try await node.exec(["sh", "-c", "umount \(path); rm -f /run/apus/in-its-place"])

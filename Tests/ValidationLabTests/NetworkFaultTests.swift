@@ -1,5 +1,6 @@
 import ClusterModel
 import Lab
+import LabTesting
 import Testing
 import Validation
 
@@ -7,7 +8,6 @@ extension ValidationLab {
     /// Each test breaks one thing and expects that finding, with its cure, and no failure of another kind.
     @Suite("Faults of the network")
     struct NetworkFaults {
-        private static let (n1, n2) = (ValidationStage.n1, ValidationStage.n2)
         /// Those of the category that load the network neither long nor so that a busy machine changes their result.
         private static let quiet = [
             "networks", "same-subnet", "link-speed", "bridges", "duplicate-addresses", "names", "udp", "tcp", "firewall", "mtu",
@@ -29,14 +29,14 @@ extension ValidationLab {
             #expect(run.results.count == NetworkCatalogue.tests.count)
             let failed = run.results.filter { $0.verdict == .failure }
             #expect(failed.isEmpty, "\(failed.flatMap(\.complaints).map(\.reason))")
-            #expect(try run.findings("network/redundancy", .pass).map(\.subject) == [.node(Self.n1), .node(Self.n2)])
+            #expect(try run.findings("network/redundancy", .pass).map(\.subject) == [.node(n1), .node(n2)])
             // Every direction was measured.
             let measured = try run.result("network/throughput").findings.filter { !$0.figures.isEmpty }.map(\.subject.node)
-            #expect(measured == [Self.n1, Self.n2])
+            #expect(measured == [n1, n2])
         }
 
         @Test("A port that a filter blocks one way is named with its chain, and the cure opens it") func blockedPort() async throws {
-            let node = try ValidationStage.get().node(Self.n2)
+            let node = try ValidationStage.get().node(n2)
             try await ValidationStage.get().breaking {
                 try await node.script(
                     """
@@ -49,7 +49,7 @@ extension ValidationLab {
             } _: {
                 let run = try await validate(failing: ["network/udp", "network/firewall"])
                 let udp = try run.findings("network/udp", .failure)
-                #expect(udp.map(\.subject.node) == [Self.n1] && udp.map(\.subject.peer) == [Self.n2])
+                #expect(udp.map(\.subject.node) == [n1] && udp.map(\.subject.peer) == [n2])
                 #expect(udp.first?.reason.contains("cannot reach UDP port 5405 on n2") == true)
                 let firewall = try #require(try run.findings("network/firewall", .failure).first)
                 #expect(firewall.reason.contains("n1 cannot reach UDP port 5405 on n2"))
@@ -62,7 +62,7 @@ extension ValidationLab {
 
         @Test("A blocked fallback port on the migration network is reported") func blockedFallbackPort() async throws {
             let stage = try ValidationStage.get()
-            let node = try stage.node(Self.n2)
+            let node = try stage.node(n2)
             try await stage.breaking {
                 try await node.script(
                     """
@@ -79,7 +79,7 @@ extension ValidationLab {
         }
 
         @Test("What a node itself does not send is told with what its system says") func prohibited() async throws {
-            let node = try ValidationStage.get().node(Self.n1)
+            let node = try ValidationStage.get().node(n1)
             let rule = ["to", "10.71.0.2", "ipproto", "udp", "prohibit"]
             try await ValidationStage.get().breaking {
                 try await node.script("ip rule add priority 5 \(rule.joined(separator: " "))")
@@ -90,13 +90,13 @@ extension ValidationLab {
                 #expect(try run.result("network/tcp").verdict == .pass)
                 let findings = try run.findings("network/udp", .failure)
                 #expect(findings.count == 2)
-                #expect(findings.contains { $0.subject.node == Self.n1 && $0.reason.contains("Permission denied") })
-                #expect(findings.contains { $0.subject.node == Self.n2 && $0.reason.contains("UDP from n1 to n2 is being dropped") })
+                #expect(findings.contains { $0.subject.node == n1 && $0.reason.contains("Permission denied") })
+                #expect(findings.contains { $0.subject.node == n2 && $0.reason.contains("UDP from n1 to n2 is being dropped") })
             }
         }
 
         @Test("A smaller MTU on one node is found by packets that do not pass") func packetSize() async throws {
-            let node = try ValidationStage.get().node(Self.n2)
+            let node = try ValidationStage.get().node(n2)
             try await ValidationStage.get().breaking {
                 try await node.script("ip link set migration0 mtu 1400")
             } mending: {
@@ -104,7 +104,7 @@ extension ValidationLab {
             } _: {
                 let run = try await validate(failing: ["network/mtu"])
                 let finding = try #require(try run.findings("network/mtu", .failure).first)
-                #expect(finding.subject.node == Self.n1 && finding.subject.peer == Self.n2)
+                #expect(finding.subject.node == n1 && finding.subject.peer == n2)
                 #expect(finding.reason.contains("Packets of 1500 bytes") && finding.reason.contains("migration0 of n2 has MTU 1400"))
                 #expect(finding.cure?.contains("`ip link set migration0 mtu 1500` on n2") == true)
             }
@@ -121,14 +121,14 @@ extension ValidationLab {
                 let mac = intruder.split(whereSeparator: \.isWhitespace).first.map(String.init) ?? "?"
                 let run = try await stage.run(["network/duplicate-addresses"])
                 let findings = try run.findings("network/duplicate-addresses", .failure)
-                #expect(findings.map(\.subject) == [.node(Self.n2, item: "10.73.0.2")])
+                #expect(findings.map(\.subject) == [.node(n2, item: "10.73.0.2")])
                 #expect(findings.first?.reason.contains(mac) == true && findings.first?.cure?.contains(mac) == true)
                 #expect(try run.result("network/duplicate-addresses").headline == "n2 has duplicate addresses (10.73.0.2)")
             }
         }
 
         @Test("A prefix of another length is found, with the command that corrects it") func prefix() async throws {
-            let node = try ValidationStage.get().node(Self.n2)
+            let node = try ValidationStage.get().node(n2)
             try await ValidationStage.get().breaking {
                 try await node.script("ip address del 10.73.0.2/24 dev migration0; ip address add 10.73.0.2/25 dev migration0")
             } mending: {
@@ -136,13 +136,13 @@ extension ValidationLab {
             } _: {
                 let run = try await validate(failing: ["network/same-subnet"])
                 let finding = try #require(try run.findings("network/same-subnet", .failure).first)
-                #expect(finding.subject.node == Self.n2 && finding.reason.contains("10.73.0.0/25"))
+                #expect(finding.subject.node == n2 && finding.reason.contains("10.73.0.0/25"))
                 #expect(finding.cure?.contains("ip address replace 10.73.0.2/24 dev migration0") == true)
             }
         }
 
         @Test("Nodes whose bridges have different names have none in common") func bridges() async throws {
-            let node = try ValidationStage.get().node(Self.n2)
+            let node = try ValidationStage.get().node(n2)
             try await ValidationStage.get().breaking {
                 try await node.script("ip link set br0 down; ip link set br0 name br9; ip link set br9 up")
             } mending: {
@@ -151,14 +151,14 @@ extension ValidationLab {
                 let run = try await validate(failing: ["network/bridges"])
                 #expect(try run.result("network/bridges").headline == "n1 and n2 have no bridge in common")
                 let finding = try #require(
-                    try run.findings("network/bridges", .failure).first { $0.subject == .node(Self.n2, item: "br0") })
+                    try run.findings("network/bridges", .failure).first { $0.subject == .node(n2, item: "br0") })
                 #expect(finding.reason.contains("n2 has br9 instead"))
                 #expect(finding.cure?.contains("ip link set br9 name br0") == true)
             }
         }
 
         @Test("A name that leads elsewhere is found") func names() async throws {
-            let node = try ValidationStage.get().node(Self.n2)
+            let node = try ValidationStage.get().node(n2)
             try await ValidationStage.get().breaking {
                 try await node.script("sed s/10.71.0.1/10.71.0.77/ /etc/hosts >/run/hosts; mount --bind /run/hosts /etc/hosts")
             } mending: {
@@ -168,7 +168,7 @@ extension ValidationLab {
             } _: {
                 let run = try await validate(failing: [])
                 let finding = try #require(try run.findings("network/names", .warning).first)
-                #expect(finding.subject == .pair(Self.n2, Self.n1) && finding.reason.contains("10.71.0.77"))
+                #expect(finding.subject == .pair(n2, n1) && finding.reason.contains("10.71.0.77"))
                 #expect(finding.cure?.contains("The correct address is 10.71.0.1") == true)
             }
         }
@@ -182,7 +182,7 @@ extension ValidationLab {
             } _: {
                 let run = try await stage.run(["network/gratuitous-arp"])
                 let findings = try run.findings("network/gratuitous-arp", .failure)
-                #expect(findings.map(\.subject) == [.pair(Self.n1, Self.n2, network: "br0")])
+                #expect(findings.map(\.subject) == [.pair(n1, n2, network: "br0")])
                 #expect(findings.first?.reason.contains("The switch still sends them to the previous port") == true)
                 #expect(findings.first?.cure?.contains("port of n2") == true)
             }

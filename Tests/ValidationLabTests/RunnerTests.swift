@@ -11,13 +11,12 @@ extension ValidationLab {
     /// The frame around the tests: what is chosen runs, all of it is told, and nothing stays behind, however a run ends.
     @Suite("The runner")
     struct Runner {
-        private static let (n1, n2) = (ValidationStage.n1, ValidationStage.n2)
 
         @Test("Tests chosen by category and by name run, others do not") func selection() async throws {
             let stage = try ValidationStage.get()
-            let token = try await stage.client(of: Self.n2).call(Endpoints.makeToken, body: TokenRequest()).token
+            let token = try await stage.client(of: n2).call(Endpoints.makeToken, body: TokenRequest()).token
             let request = StartValidationRequest(tokens: [token], tests: ["system", "udp", "network/mtu"], skip: ["system/watchdog"])
-            let run = try await stage.follow(try await stage.client(of: Self.n1).call(Endpoints.startValidation, body: request))
+            let run = try await stage.follow(try await stage.client(of: n1).call(Endpoints.startValidation, body: request))
             let wanted = SystemCatalogue.tests.filter { $0.id.name != "watchdog" } + [NetworkCatalogue.udp, NetworkCatalogue.mtu]
             #expect(Set(run.results.map(\.id)) == Set(wanted.map(\.id)))
             #expect(run.options.selection == ["system", "udp", "network/mtu", "-system/watchdog"])
@@ -31,7 +30,7 @@ extension ValidationLab {
             let run = try await stage.follow(try await stage.start(["network"], disks: [])) { statuses.append($0) }
             let first = try #require(statuses.first)
             let last = try #require(statuses.last)
-            #expect(!first.isEnded && first.nodes == [Self.n1, Self.n2] && first.tests.count == NetworkCatalogue.tests.count)
+            #expect(!first.isEnded && first.nodes == [n1, n2] && first.tests.count == NetworkCatalogue.tests.count)
             #expect(statuses.contains { $0.phase == .testing && $0.tests.contains { $0.state == .running } })
             let ended = statuses.map { status in status.tests.count { $0.state == .ended } }
             #expect(ended == ended.sorted() && Set(ended).count > 2, "\(ended)")
@@ -51,20 +50,20 @@ extension ValidationLab {
         @Test("Ctrl-C ends a run early, keeps its report, and nothing is left open") func interrupt() async throws {
             let stage = try ValidationStage.get()
             let expiredBefore = try expiredResourceCount()
-            let before = try (stage.openSockets(of: Self.n1), stage.openSockets(of: Self.n2))
-            let token = try await stage.client(of: Self.n2).call(Endpoints.makeToken, body: TokenRequest()).token
+            let before = try (stage.openSockets(of: n1), stage.openSockets(of: n2))
+            let token = try await stage.client(of: n2).call(Endpoints.makeToken, body: TokenRequest()).token
             let folder = (stage.lab.tools.apusd as NSString).deletingLastPathComponent
             let process = Process()
             let (output, errors) = (Pipe(), Pipe())
             process.executableURL = URL(fileURLWithPath: folder + "/apus")
             process.arguments = [
-                "validate", "--yes", "--socket", try stage.node(Self.n1).apiSocket, "--token", token, "--tests", "network",
+                "validate", "--yes", "--socket", try stage.node(n1).apiSocket, "--token", token, "--tests", "network",
             ]
             (process.standardOutput, process.standardError) = (output, errors)
             try process.run()
             // While n2 watches for a moved address it holds something that must be taken back.
             let isHolding = try await eventually(within: 60, every: 5) {
-                try !process.isRunning || !stage.openSockets(of: Self.n2).isSubset(of: before.1)
+                try !process.isRunning || !stage.openSockets(of: n2).isSubset(of: before.1)
             }
             #expect(isHolding && process.isRunning)
             process.interrupt()
@@ -82,17 +81,17 @@ extension ValidationLab {
 
         private func expiredResourceCount() throws -> Int {
             let stage = try ValidationStage.get()
-            let logs = try [Self.n1, Self.n2].map { try String(contentsOfFile: stage.node($0).serviceLog, encoding: .utf8) }
+            let logs = try [n1, n2].map { try String(contentsOfFile: stage.node($0).serviceLog, encoding: .utf8) }
             return logs.joined().ranges(of: "releasing an expired test resource").count
         }
 
         @Test("A node that does not answer is a failed test, not a failed run") func silence() async throws {
             let stage = try ValidationStage.get()
-            let node = try stage.node(Self.n2)
+            let node = try stage.node(n2)
             let first = try await {
-                let token = try await stage.client(of: Self.n2).call(Endpoints.makeToken, body: TokenRequest()).token
+                let token = try await stage.client(of: n2).call(Endpoints.makeToken, body: TokenRequest()).token
                 try await node.cut(.cluster)
-                return try await stage.client(of: Self.n1).call(
+                return try await stage.client(of: n1).call(
                     Endpoints.startValidation,
                     body: StartValidationRequest(tokens: [token], tests: ["system/entropy", "network/udp", "network/names"]))
             }()
@@ -103,10 +102,10 @@ extension ValidationLab {
                 let run = try await stage.follow(first)
                 #expect(run.results.count == 3 && run.results.allSatisfy { $0.verdict == .failure })
                 #expect(run.nodes.map { $0.problem == nil } == [true, false])
-                #expect(try run.findings("system/entropy", .pass).map(\.subject) == [.node(Self.n1)])
+                #expect(try run.findings("system/entropy", .pass).map(\.subject) == [.node(n1)])
                 for result in run.results {
                     let silent = result.findings.filter { $0.verdict == .failure }
-                    #expect(silent.map(\.subject.node) == [Self.n2], "\(silent.map(\.reason))")
+                    #expect(silent.map(\.subject.node) == [n2], "\(silent.map(\.reason))")
                     #expect(silent.first?.cure?.contains("systemctl status apusd") == true)
                 }
             }
@@ -114,8 +113,8 @@ extension ValidationLab {
 
         @Test("A node that hangs in the middle is found by its deadline, and the rest of the run goes on") func hang() async throws {
             let stage = try ValidationStage.get()
-            let node = try stage.node(Self.n2)
-            let before = try (stage.openSockets(of: Self.n1), stage.openSockets(of: Self.n2))
+            let node = try stage.node(n2)
+            let before = try (stage.openSockets(of: n1), stage.openSockets(of: n2))
             try await stage.breaking {
             } mending: {
                 node.signal(SIGCONT, processesNamed: "apusd")
@@ -134,7 +133,7 @@ extension ValidationLab {
                 #expect(isStopped && run.results.count == 3)
                 #expect(try run.result("system/entropy").verdict == .pass)
                 let findings = try run.findings("network/throughput", .failure)
-                #expect(findings.map(\.subject.node) == [Self.n2], "\(run.results.flatMap(\.findings).map(\.reason))")
+                #expect(findings.map(\.subject.node) == [n2], "\(run.results.flatMap(\.findings).map(\.reason))")
                 #expect(findings.first?.reason.contains("failed to run its part") == true)
                 #expect(findings.first?.cure?.contains("journalctl -u apusd") == true)
             }
@@ -142,16 +141,15 @@ extension ValidationLab {
 
         @Test("When the node service that asked is killed, the other node takes back by itself what it holds") func killed() async throws {
             let stage = try ValidationStage.get()
-            let before = try (stage.openSockets(of: Self.n1), stage.openSockets(of: Self.n2))
+            let before = try (stage.openSockets(of: n1), stage.openSockets(of: n2))
             let first = try await stage.start(["network/gratuitous-arp"], disks: [])
-            let isHolding = try await eventually(within: 60, every: 5) {
-                try stage.openSockets(of: Self.n2).subtracting(before.1).contains { $0.hasPrefix("packet") }
+            try await expectEventually(within: 60, every: 5) {
+                try stage.openSockets(of: n2).subtracting(before.1).contains { $0.hasPrefix("packet") }
             }
-            #expect(isHolding)
-            try await stage.restart(stage.node(Self.n1))
+            try await stage.restart(stage.node(n1))
             // It was n1's; nobody knows of it any more, and it left no half report.
             let error = await #expect(throws: APIError.self) {
-                try await stage.client(of: Self.n1).call(Endpoints.validationReport, first.id)
+                try await stage.client(of: n1).call(Endpoints.validationReport, first.id)
             }
             #expect(error?.code == .notFound)
             try await expectSockets(before.0, before.1)
@@ -163,11 +161,10 @@ extension ValidationLab {
         private func expectSockets(_ first: Set<String>, _ second: Set<String>) async throws {
             let stage = try ValidationStage.get()
             var left: Set<String> = []
-            let isClosed = try await eventually(within: 60) {
-                left = try stage.openSockets(of: Self.n1).subtracting(first).union(stage.openSockets(of: Self.n2).subtracting(second))
+            try await expectEventually(within: 60, "left open: \(left)") {
+                left = try stage.openSockets(of: n1).subtracting(first).union(stage.openSockets(of: n2).subtracting(second))
                 return left.isEmpty
             }
-            #expect(isClosed, "left open: \(left)")
         }
     }
 }

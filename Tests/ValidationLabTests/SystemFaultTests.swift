@@ -1,13 +1,13 @@
 import ClusterModel
 import Foundation
 import Lab
+import LabTesting
 import Testing
 import Validation
 
 extension ValidationLab {
     @Suite("Faults of a node's system")
     struct SystemFaults {
-        private static let (n1, n2) = (ValidationStage.n1, ValidationStage.n2)
 
         @Test("A clock that is two minutes off is found") func clock() async throws {
             // The nodes of the lab share the kernel's clock; libfaketime gives n2's node service another one.
@@ -15,7 +15,7 @@ extension ValidationLab {
             try #require(FileManager.default.fileExists(atPath: library), "libfaketime is missing; `make setup` installs it")
             let stage = try ValidationStage.get()
             try await stage.replacing(
-                stage.lab.tools.apusd, on: Self.n2,
+                stage.lab.tools.apusd, on: n2,
                 with: """
                     #!/bin/sh
                     FAKETIME=+120s FAKETIME_DONT_FAKE_MONOTONIC=1 LD_PRELOAD=\(library) exec "$ORIGINAL" "$@"
@@ -23,7 +23,7 @@ extension ValidationLab {
             ) {
                 let run = try await stage.run(["network/clock-offset", "system/certificates"])
                 let finding = try #require(try run.findings("network/clock-offset", .failure).first)
-                #expect(finding.subject == .pair(Self.n1, Self.n2))
+                #expect(finding.subject == .pair(n1, n2))
                 #expect(
                     finding.reason == "The clock of n2 is 120 s ahead of n1.", "within half a second, measured over the network")
                 #expect(finding.cure?.contains("chrony") == true)
@@ -43,7 +43,7 @@ extension ValidationLab {
         @Test("Another version of QEMU on one node is found") func qemuVersion() async throws {
             let stage = try ValidationStage.get()
             try await stage.replacing(
-                "/usr/bin/qemu-system-x86_64", on: Self.n2,
+                "/usr/bin/qemu-system-x86_64", on: n2,
                 with: """
                     #!/bin/sh
                     # It looks for its modules beside itself, and here it is elsewhere.
@@ -56,7 +56,7 @@ extension ValidationLab {
             ) {
                 let run = try await stage.run(["system/versions", "system/architecture"])
                 let findings = try run.findings("system/versions", .warning)
-                #expect(findings.map(\.subject) == [.node(Self.n2, item: "qemu")], "\(findings.map(\.reason))")
+                #expect(findings.map(\.subject) == [.node(n2, item: "qemu")], "\(findings.map(\.reason))")
                 #expect(findings.first?.reason.hasPrefix("The nodes differ in QEMU version: n2 has 99.1.3, but n1 has ") == true)
                 #expect(findings.first?.cure?.contains("Drain the node with the older version, then update its QEMU") == true)
                 #expect(try run.result("system/architecture").verdict == .pass)
@@ -65,7 +65,7 @@ extension ValidationLab {
 
         @Test("Too low a limit of locked memory is found") func lockedMemory() async throws {
             let stage = try ValidationStage.get()
-            let node = try stage.node(Self.n2)
+            let node = try stage.node(n2)
             let process = try #require(node.member.processes(named: "apusd").first)
             let before = try await node.exec(["prlimit", "--pid", "\(process)", "--memlock", "--noheadings", "--output", "SOFT,HARD"])
             let values = before.output.split(separator: " ").map { $0.trimmingCharacters(in: .whitespacesAndNewlines) }
@@ -77,7 +77,7 @@ extension ValidationLab {
             } _: {
                 let run = try await stage.run(["system/limits"])
                 let findings = try run.findings("system/limits", .warning).filter { $0.subject.item == "locked memory" }
-                #expect(findings.map(\.subject.node) == [Self.n2])
+                #expect(findings.map(\.subject.node) == [n2])
                 #expect(findings.first?.reason.contains("can lock 1 MiB of memory") == true)
                 #expect(findings.first?.cure?.contains("LimitMEMLOCK=infinity") == true)
             }

@@ -1,5 +1,6 @@
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 import Validation
 
@@ -83,7 +84,7 @@ struct JSONReportTests {
 
     @Test("A damaged report is refused, or is read and shown; nothing traps", arguments: UInt64(0)..<200)
     func damaged(seed: UInt64) throws {
-        var generator = SampleGenerator(state: seed)
+        var generator = SplitMix(state: seed)
         var bytes = Array(Self.first.utf8)
         for _ in 0...(seed % 4) {
             let place = Int(generator.next() % UInt64(bytes.count))

@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Synchronization
+import TestSupport
 import Testing
 import Validation
 
@@ -31,7 +32,7 @@ struct ReportRetentionTests {
 
     @Test("What is fetched is never removed again, whoever offers what", arguments: UInt64(0)..<50)
     func settles(seed: UInt64) throws {
-        var random = SampleGenerator(state: seed)
+        var random = SplitMix(state: seed)
         let retention = ReportRetention(mostReports: 5, mostBytes: 1_000)
         let all = try (1...20).map { try Self.report($0, bytes: Int(random.next() % 400) + 1) }
         let own = retention.kept(of: all.filter { _ in random.next() % 2 == 0 })
@@ -133,7 +134,7 @@ struct ReportKeeperTests {
         all.comeBack()
         let keeper = try all[3]
         let looking = Task { await keeper.keepComplete(every: .seconds(60)) }
-        while try all.ids(3).isEmpty { try await Task.sleep(for: .milliseconds(5)) }
+        try await requireEventually(within: 120, every: 5) { try !all.ids(3).isEmpty }
         looking.cancel()
         await looking.value
         #expect(try all.ids(3) == [first.id] && all.said.isEmpty)

@@ -1,5 +1,6 @@
 import ClusterModel
 import Foundation
+import TestSupport
 import Validation
 
 /// A run as a real one would be: two to eight nodes, two disks, with or without things that are wrong.
@@ -7,13 +8,13 @@ struct SampleRun {
     var nodes: [NodeName]
     var disks: [DiskID]
     var isFaulty: Bool
-    private var generator: SampleGenerator
+    private var generator: SplitMix
 
     static func make(nodes: Int, faulty: Bool, seed: UInt64 = 1, selection: [String] = []) throws -> ValidationRun {
         var sample = SampleRun(
             nodes: (1...nodes).map { NodeName(unchecked: "node\($0)") },
             disks: [DiskID("naa.60014055f7a8c3b1d2e4f60718293a4b"), DiskID("naa.60014055f7a8c3b1d2e4f60718293a4c")], isFaulty: faulty,
-            generator: SampleGenerator(state: seed))
+            generator: SplitMix(state: seed))
         return try sample.run(selection)
     }
 
@@ -216,16 +217,5 @@ struct SampleRun {
             return middle * (0.75 + 0.5 * unit + 0.02 / (1.002 - unit))
         }
         return Distribution(values) ?? Distribution([middle])!
-    }
-}
-
-/// SplitMix64: the same figures for the same seed.
-struct SampleGenerator: RandomNumberGenerator {
-    var state: UInt64
-    mutating func next() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var mixed = (state ^ (state >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-        return mixed ^ (mixed >> 31)
     }
 }

@@ -1,5 +1,6 @@
 import ClusterModel
 import SeededRandom
+import TestSupport
 import Testing
 import Validation
 
@@ -84,7 +85,7 @@ struct PlanTests {
 
     @Test("Every step runs once, and never two at a time that disturb each other", arguments: UInt64(0)..<40)
     func storm(seed: UInt64) throws {
-        var generator = Generator(state: seed)
+        var generator = SplitMix(state: seed)
         let subject = Self.subject(nodes: Int(seed % 8) + 1, disks: Int(seed % 4), cluster: seed % 2 == 0)
         let plan = ValidationPlan(Self.all, for: subject)
         var schedule = ValidationSchedule(plan, limit: Int(seed % 5) * 4 + 1)
@@ -144,16 +145,5 @@ struct PlanTests {
         #expect(schedule.next() == nil && !schedule.isFinished)
         schedule.finish(first)
         #expect(schedule.isFinished)
-    }
-}
-
-/// SplitMix64: the same order of events for the same seed.
-private struct Generator: RandomNumberGenerator {
-    var state: UInt64
-    mutating func next() -> UInt64 {
-        state &+= 0x9e37_79b9_7f4a_7c15
-        var mixed = (state ^ (state >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        mixed = (mixed ^ (mixed >> 27)) &* 0x94d0_49bb_1331_11eb
-        return mixed ^ (mixed >> 31)
     }
 }

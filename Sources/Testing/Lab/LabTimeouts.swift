@@ -19,11 +19,19 @@ public enum LabTimeouts: Sendable {
         (request.tokenMilliseconds, request.heartbeatTimeoutMilliseconds) = self == .tolerant ? (5_000, 10_000) : (1_000, 2_200)
         let client = node.client.waiting(.seconds(60))
         try await node.lab.attempt(to: "set the timeouts") {
-            // A new cluster accepts the settings once all nodes have reported their configuration level.
-            try await poll(within: .seconds(60), every: .milliseconds(100)) {
-                try await client.clusterStatus().heartbeatTimeoutMilliseconds != nil
-            }
+            try await node.waitForConfigurationLevel()
             _ = try await client.call(Endpoints.setQuorum, body: request)
+        }
+    }
+}
+
+extension LabNode {
+    /// Waits until a new cluster accepts all settings. It does so when all nodes have reported their configuration level.
+    public func waitForConfigurationLevel() async throws {
+        let client = client.waiting(.seconds(60))
+        let timeout = LabError.refused("The wait for the configuration level of \(name) timed out after 60 s.")
+        try await poll(within: .seconds(60), every: .milliseconds(100), else: timeout) {
+            try await client.clusterStatus().heartbeatTimeoutMilliseconds != nil
         }
     }
 }
@@ -32,7 +40,11 @@ extension Lab {
     /// Runs `body` with the default timeouts. Use it for a single test of failure detection in a lab that otherwise has tolerant ones.
     public func withStandardTimeouts(_ body: () async throws -> Void) async throws {
         try await LabTimeouts.standard.apply(through: nodes[0])
-        try await body()
+        do { try await body() } catch {
+            // The error of `body` explains the failure better than a second error of a broken cluster.
+            try? await LabTimeouts.ofNewClusters.apply(through: nodes[0])
+            throw error
+        }
         try await LabTimeouts.ofNewClusters.apply(through: nodes[0])
     }
 }

@@ -20,22 +20,18 @@ struct BackupServer: Sendable {
         try await server.run("mkdir -p \(folder); mount -t tmpfs -o size=2G none \(folder)")
         let words = ["--addr", "10.72.0.254:8123", "--user", login.user, "--pass", login.password.exposed, "--rc", "--rc-no-auth", folder]
         let process = try server.san.start(["rclone", "serve", "restic"] + words, seconds: 3_000)
-        var problem: (any Error)?
-        do {
+        try await withCleanup {
             try await server.run("for try in $(seq 150); do curl -so /dev/null 10.72.0.254:8123 && exit; sleep 0.2; done; exit 1")
             try await body(server)
-        } catch { problem = error }
-        server.hang(false)
-        process.terminate()
-        _ = try await process.result()
-        try await server.run("umount --lazy \(folder)")
-        if let problem { throw problem }
+        } cleanup: {
+            server.hang(false)
+            process.terminate()
+            _ = try await process.result()
+            try await server.run("umount --lazy \(folder)")
+        }
     }
 
-    private func run(_ line: String) async throws {
-        let result = try await san.exec(["sh", "-c", line])
-        try #require(result.isSuccess, "\(line): \(result.errors)")
-    }
+    private func run(_ line: String) async throws { try await san.check(["sh", "-c", line]) }
 
     /// - Parameter rate: As rclone takes it: `2M` bytes a second, or `off`.
     func limit(to rate: String) async throws { try await run("rclone rc core/bwlimit rate=\(rate)") }

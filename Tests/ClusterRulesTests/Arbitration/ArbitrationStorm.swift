@@ -1,5 +1,6 @@
 import ClusterModel
 import SeededRandom
+import TestSupport
 import Testing
 
 @testable import ClusterRules
@@ -24,7 +25,7 @@ struct ArbitrationStorm {
         heal(&world)
         world.isCalm = true
         if let found = world.run(for: .seconds(25)) { Issue.record("seed \(seed), healing: \(found)") }
-        let holder = world.disk.holder?.key.node
+        let holder = world.disk.holderKey?.node
         #expect(holder != nil, "seed \(seed): nobody holds the witness")
         for id in world.ids {
             #expect(world.nodes[id]?.polled?.isYes == true, "seed \(seed): node \(id) does not count the vote")
@@ -53,7 +54,7 @@ struct ArbitrationStorm {
         case 9: world.nodes[victim]?.hasSAN = true
         case 10:
             // The holder is the one that hurts.
-            if let holder = world.disk.holder?.key.node {
+            if let holder = world.disk.holderKey?.node {
                 world.nodes[holder]?.pausedUntil = world.now + world.random.milliseconds(1_000...8_000)
             }
         case 11:

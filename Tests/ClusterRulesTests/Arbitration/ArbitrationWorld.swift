@@ -1,54 +1,12 @@
 import ClusterModel
 import Foundation
 import SeededRandom
+import TestSupport
 
 @testable import ClusterRules
 
 extension SeededGenerator {
     mutating func milliseconds(_ range: ClosedRange<Int>) -> Duration { .milliseconds(Int.random(in: range, using: &self)) }
-}
-
-/// A witness disk with the reservations of tgt: a registration belongs to a session, and what was begun before a PREEMPT may land after it.
-struct SimulatedDisk {
-    struct Registration: Equatable {
-        var session: Int
-        var key: NodeReservationKey
-    }
-    var registrations: [Registration] = []
-    var holder: Registration?
-    var beats: [NodeID: ArbitrationBeat] = [:]
-
-    func mayWrite(_ session: Int) -> Bool { holder == nil || registrations.contains { $0.session == session } }
-
-    mutating func register(_ session: Int, _ key: NodeReservationKey) {
-        registrations.removeAll { $0.session == session }
-        registrations.append(Registration(session: session, key: key))
-        if holder?.session == session { holder?.key = key }
-    }
-    mutating func reserve(_ session: Int) -> Bool {
-        guard let own = registrations.first(where: { $0.session == session }), holder == nil || holder == own else { return false }
-        holder = own
-        return true
-    }
-    mutating func preempt(_ session: Int, victim: NodeReservationKey) -> Bool {
-        guard let own = registrations.first(where: { $0.session == session }), registrations.contains(where: { $0.key == victim }) else {
-            return false
-        }
-        let tookOver = holder?.key == victim
-        registrations.removeAll { $0.key == victim && $0.session != session }
-        if tookOver { holder = own }
-        return true
-    }
-    mutating func release(_ session: Int) -> Bool {
-        guard registrations.contains(where: { $0.session == session }) else { return false }
-        if holder?.session == session { holder = nil }
-        return true
-    }
-    /// The target starts again; tgt keeps no keys.
-    mutating func forget() {
-        registrations = []
-        holder = nil
-    }
 }
 
 /// Nodes with Corosync, a witness disk, and everything that can go wrong with them, in simulated time.
@@ -93,7 +51,10 @@ struct ArbitrationWorld {
 
     var now: Duration = .zero
     var random: SeededGenerator
-    var disk = SimulatedDisk()
+    /// As in tgt, a registration belongs to a session, and a write that began before a PREEMPT may land after it.
+    var disk = ReservationModel<Int, NodeReservationKey>()
+    /// The heartbeats on the witness disk.
+    var diskBeats: [NodeID: ArbitrationBeat] = [:]
     var nodes: [NodeID: Node] = [:]
     var lives: [NodeID: Int] = [:]
     var queue: [(at: Duration, order: Int, event: Event)] = []
@@ -173,7 +134,8 @@ struct ArbitrationWorld {
     mutating func loseSession(_ id: NodeID) { nodes[id]?.session = nil }
 
     mutating func restartTarget() {
-        disk.forget()
+        // tgt keeps no keys.
+        disk = ReservationModel()
         for id in ids { nodes[id]?.session = nil }
     }
 
@@ -285,7 +247,7 @@ struct ArbitrationWorld {
     private mutating func run(_ step: Step, of id: NodeID, life: Int) {
         if case .lateWrite(let beat) = step {
             // The check of the reservation was passed before.
-            disk.beats[id] = beat
+            diskBeats[id] = beat
             return
         }
         guard let node = nodes[id], life == lives[id], !node.isDown else { return }
@@ -297,7 +259,7 @@ struct ArbitrationWorld {
                 case .lateWrite: 0 as UInt64
                 }
             // The limit of the command passes; its effect may come later all the same.
-            if case .write(_, let beat?, _) = step, disk.mayWrite(node.session ?? -1), random.chance(300) {
+            if case .write(_, let beat?, _) = step, disk.permitsWrites(from: node.session ?? -1), random.chance(300) {
                 schedule(random.milliseconds(1...3_000), .step(id, life: life, .lateWrite(beat)))
             }
             schedule(
@@ -309,22 +271,22 @@ struct ArbitrationWorld {
         case .write(let number, let beat, let wanted):
             let issued = now
             if let beat {
-                guard disk.mayWrite(session) else { return then(.answer(id: number, .excluded), of: id) }
+                guard disk.permitsWrites(from: session) else { return then(.answer(id: number, .excluded), of: id) }
                 if !isCalm, random.chance(10) {
                     // Accepted and slow: it lands later, whatever is preempted in the meantime.
                     schedule(random.milliseconds(50...2_500), .step(id, life: life, .lateWrite(beat)))
                     schedule(.milliseconds(1_000), .step(id, life: life, .answer(id: number, .failed)))
                     return
                 }
-                disk.beats[id] = beat
+                diskBeats[id] = beat
             }
             then(.read(id: number, writtenAt: beat == nil ? nil : issued, nodes: wanted), of: id)
         case .read(let number, let writtenAt, let wanted):
-            let beats = disk.beats.filter { wanted.contains($0.key) }
+            let beats = diskBeats.filter { wanted.contains($0.key) }
             then(.readReservation(id: number, writtenAt: writtenAt, readAt: now, beats: beats), of: id)
         case .readReservation(let number, let writtenAt, let readAt, let beats):
             let seen = WitnessObservation(
-                writtenAt: writtenAt, readAt: readAt, beats: beats, reservationReadAt: now, holder: disk.holder?.key)
+                writtenAt: writtenAt, readAt: readAt, beats: beats, reservationReadAt: now, holder: disk.holderKey)
             then(.answer(id: number, .observed(seen)), of: id)
         case .change(let number, let operation): change(operation, number, id, session)
         case .answer, .lateWrite: break

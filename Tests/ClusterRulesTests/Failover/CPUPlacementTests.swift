@@ -2,6 +2,7 @@ import ClusterModel
 import ClusterRules
 import Foundation
 import SeededRandom
+import TestSupport
 import Testing
 
 /// Goal: a VM gets only a CPU that the nodes can provide, is placed under KVM where possible, and the reason is named where it is not.
@@ -14,10 +15,8 @@ struct CPUPlacementTests {
     private static func node(
         _ number: Int, _ features: [String] = newer, _ acceleration: Acceleration = .kvm, free: Int = 8_000
     ) -> NodeFacts {
-        NodeFacts(
-            node: NodeName(unchecked: "n\(number)"), apusVersion: "1", qemuVersion: "7", acceleration: acceleration,
-            accelerationEvidence: "", machineTypes: ["pc-q35-7.2"], cpuModels: ProcessorLevel.allCases.map(\.cpuModel),
-            memoryTotalMiB: 64_000, memoryAvailableMiB: free, bridges: [], disks: [], machinesRunning: 0, acceptsPostCopy: true,
+        NodeFacts.sample(
+            "n\(number)", acceleration: acceleration, cpuModels: ProcessorLevel.allCases.map(\.cpuModel), totalMiB: 64_000, freeMiB: free,
             cpuFeatures: features, cpuVendor: "GenuineIntel")
     }
 

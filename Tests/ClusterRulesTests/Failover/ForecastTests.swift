@@ -1,5 +1,6 @@
 import ClusterModel
 import ClusterRules
+import TestSupport
 import Testing
 
 extension NodeFacts {
@@ -22,11 +23,7 @@ struct ForecastTests {
     private let web = VMName(unchecked: "web")
     private let now = WallTime(milliseconds: 0)
     private let state: ClusterState
-    private let facts = NodeFacts(
-        node: NodeName(unchecked: "node2"), apusVersion: "", qemuVersion: "", acceleration: .kvm, accelerationEvidence: "",
-        machineTypes: ["pc-q35-7.2"], cpuModels: ["Nehalem"], memoryTotalMiB: 4_096, memoryAvailableMiB: 520, bridges: ["br0"], disks: [],
-        machinesRunning: 0, acceptsPostCopy: false
-    ).healthy
+    private let facts = NodeFacts.sample("node2", totalMiB: 4_096, freeMiB: 520, bridges: ["br0"], acceptsPostCopy: false).healthy
 
     init() throws {
         var (state, machine) = (try StateFixture.cluster(nodes: 2), StateFixture.machine("web"))

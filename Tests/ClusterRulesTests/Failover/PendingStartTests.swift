@@ -1,6 +1,7 @@
 import ClusterModel
 import ClusterRules
 import SeededRandom
+import TestSupport
 import Testing
 
 @Suite("A failover ends when the VM runs")
@@ -57,10 +58,7 @@ struct PendingStartTests {
     }
 
     static func facts(of node: NodeName, freeMiB: Int = 4_096, cpuModel: String = "Nehalem") -> NodeFacts {
-        NodeFacts(
-            node: node, apusVersion: "", qemuVersion: "", acceleration: .kvm, accelerationEvidence: "", machineTypes: ["pc-q35-7.2"],
-            cpuModels: [cpuModel], memoryTotalMiB: 1 << 20, memoryAvailableMiB: freeMiB, bridges: [], disks: [], machinesRunning: 0,
-            acceptsPostCopy: true)
+        NodeFacts.sample(node, cpuModels: [cpuModel], freeMiB: freeMiB)
     }
 
     /// One event of each new code, for `EventCodeTests`.

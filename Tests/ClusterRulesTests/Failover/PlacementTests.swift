@@ -1,6 +1,7 @@
 import ClusterModel
 import ClusterRules
 import Foundation
+import TestSupport
 import Testing
 
 /// Goal: an administrator can say beforehand where machines go, and none goes where it cannot run.
@@ -11,22 +12,15 @@ struct PlacementTests {
     private func machine(_ name: String, _ memory: Int, _ desired: DesiredState = .running, bridge: String = "br0") throws -> ClusterMachine
     {
         let mac = try #require(MACAddress("52:54:00:00:00:01"))
-        let definition = VMDefinition(
-            name: VMName(unchecked: name), id: UUID(), memoryMiB: memory, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-            firmware: .bios, disks: [], interfaces: [VMInterface(name: "lan", mac: mac, bridge: bridge)])
-        let machine = VirtualMachine(
-            definition: definition, extents: [:], firmwareVariables: nil, ownershipSlot: OwnershipSlot(disk: DiskID("d"), index: 0))
+        let definition = VMDefinition.sample(name, memoryMiB: memory, interfaces: [VMInterface(name: "lan", mac: mac, bridge: bridge)])
+        let machine = VirtualMachine.sample(definition)
         return ClusterMachine(machine: machine, owner: Self.ids[0], epoch: 1, desired: desired)
     }
 
     private func nodes(_ free: [Int], bridges: [String] = ["br0"]) -> [NodeID: NodeFacts] {
         Dictionary(
             uniqueKeysWithValues: zip(Self.ids, free).map { id, free in
-                let facts = NodeFacts(
-                    node: NodeName(unchecked: "n\(id)"), apusVersion: "1", qemuVersion: "7", acceleration: .kvm, accelerationEvidence: "",
-                    machineTypes: ["pc-q35-7.2"], cpuModels: ["Nehalem"], memoryTotalMiB: free, memoryAvailableMiB: free, bridges: bridges,
-                    disks: [],
-                    machinesRunning: 0, acceptsPostCopy: true)
+                let facts = NodeFacts.sample("n\(id)", totalMiB: free, freeMiB: free, bridges: bridges)
                 return (id, facts)
             })
     }

@@ -1,5 +1,6 @@
 import ClusterModel
 import ClusterRules
+import TestSupport
 import Testing
 
 /// node3 of three nodes is quarantined, and the VM `web` runs on node1.
@@ -34,11 +35,9 @@ struct QuarantineTests {
     private func destinations(freeMiB: [NodeID: Int], in state: ClusterState) throws -> [NodeID: NodeFacts] {
         let definition = try #require(state.machines[Self.web]).machine.definition
         let facts = state.nodes.mapValues { node in
-            NodeFacts(
-                node: node.name, apusVersion: "1", qemuVersion: "7", acceleration: .kvm, accelerationEvidence: "",
-                machineTypes: [definition.machineType], cpuModels: [definition.cpuModel], memoryTotalMiB: 4 * definition.memoryMiB,
-                memoryAvailableMiB: freeMiB[node.id] ?? 0, bridges: definition.interfaces.map(\.bridge), disks: [], machinesRunning: 0,
-                acceptsPostCopy: true)
+            NodeFacts.sample(
+                node.name, machineTypes: [definition.machineType], cpuModels: [definition.cpuModel], totalMiB: 4 * definition.memoryMiB,
+                freeMiB: freeMiB[node.id] ?? 0, bridges: definition.interfaces.map(\.bridge))
         }
         return state.destinations(among: facts)
     }

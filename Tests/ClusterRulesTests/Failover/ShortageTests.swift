@@ -1,5 +1,6 @@
 import ClusterModel
 import ClusterRules
+import TestSupport
 import Testing
 
 /// Goal: an administrator knows before a node fails which machines would stay down.
@@ -11,11 +12,7 @@ struct ShortageTests {
                 let id = StateFixture.id(UInt16(offset + 1))
                 return (
                     id,
-                    NodeFacts(
-                        node: NodeName(unchecked: "node\(id)"), apusVersion: "1", qemuVersion: "7", acceleration: .kvm,
-                        accelerationEvidence: "", machineTypes: ["pc-q35-7.2"], cpuModels: ["Nehalem"], memoryTotalMiB: 1 << 20,
-                        memoryAvailableMiB: free, bridges: [], disks: [], machinesRunning: 0, acceptsPostCopy: true
-                    ).healthy
+                    NodeFacts.sample("node\(id)", freeMiB: free).healthy
                 )
             })
     }

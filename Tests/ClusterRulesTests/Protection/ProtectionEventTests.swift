@@ -1,6 +1,7 @@
 import ClusterModel
 import ClusterRules
 import Foundation
+import TestSupport
 import Testing
 
 /// A healthy cluster whose VMs run on node1.
@@ -26,10 +27,9 @@ struct ProtectedCluster {
             .init(.storage, name: "sdb", target: "data", isUp: true), .init(.uplink, name: "eno1", target: "br0", isUp: true),
         ]
         for node in state.nodes.values {
-            facts[node.id] = NodeFacts(
-                node: node.name, apusVersion: "", qemuVersion: "", acceleration: .tcg, accelerationEvidence: "",
-                machineTypes: ["pc-q35-7.2"], cpuModels: ["Nehalem"], memoryTotalMiB: 1 << 20, memoryAvailableMiB: 1 << 20, bridges: [],
-                disks: [StateFixture.dataDisk, StateFixture.witnessDisk], machinesRunning: 0, acceptsPostCopy: false)
+            facts[node.id] = NodeFacts.sample(
+                node.name, acceleration: .tcg, freeMiB: 1 << 20, disks: [StateFixture.dataDisk, StateFixture.witnessDisk],
+                acceptsPostCopy: false)
             facts[node.id]?.condition = condition
         }
     }

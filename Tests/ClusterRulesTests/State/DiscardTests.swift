@@ -17,13 +17,6 @@ struct DiscardTests {
         return state
     }
 
-    private func run(_ commands: [ClusterCommand], _ state: inout ClusterState) throws {
-        for command in commands {
-            try apply(command, at: StateFixture.place(state.appliedIndex + 1), to: &state)
-            state.appliedIndex += 1
-        }
-    }
-
     private func extent(_ gibibytes: Range<Int>) -> Extent {
         Extent(disk: disk, UInt64(gibibytes.lowerBound) << 30..<UInt64(gibibytes.upperBound) << 30)
     }

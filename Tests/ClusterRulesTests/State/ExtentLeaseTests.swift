@@ -18,13 +18,6 @@ struct ExtentLeaseTests {
         return state
     }
 
-    private func run(_ commands: [ClusterCommand], _ state: inout ClusterState) throws {
-        for command in commands {
-            try apply(command, at: StateFixture.place(state.appliedIndex + 1), to: &state)
-            state.appliedIndex += 1
-        }
-    }
-
     private func extent(_ place: Int) -> Extent { Extent(disk: StateFixture.dataDisk, byteOffset: UInt64(place) << 30, byteCount: 1 << 30) }
 
     private func vm(_ number: Int, at place: Int, isIncomplete: Bool = true) -> VirtualMachine {

@@ -1,15 +1,13 @@
 import ClusterModel
 import ClusterRules
+import TestSupport
 import Testing
 
 @Suite("Verdicts about a failover")
 struct FailoverObstacleTests {
     private static func facts(memoryMiB: Int = 4_096, machineType: String = "pc-q35-7.2") -> NodeFacts {
-        NodeFacts(
-            node: NodeName(unchecked: "node2"), apusVersion: "", qemuVersion: "", acceleration: .tcg, accelerationEvidence: "",
-            machineTypes: [machineType],
-            cpuModels: ["Nehalem"], memoryTotalMiB: 4_096, memoryAvailableMiB: memoryMiB, bridges: [], disks: [], machinesRunning: 0,
-            acceptsPostCopy: false
+        NodeFacts.sample(
+            "node2", acceleration: .tcg, machineTypes: [machineType], totalMiB: 4_096, freeMiB: memoryMiB, acceptsPostCopy: false
         ).healthy
     }
 

@@ -1,6 +1,7 @@
 import ClusterModel
 import ClusterRules
 import Foundation
+import TestSupport
 
 /// Values that the tests of the state share.
 enum StateFixture {
@@ -44,9 +45,7 @@ enum StateFixture {
     }
     static func machine(_ name: String, number: Int = 7) -> VirtualMachine {
         VirtualMachine(
-            definition: VMDefinition(
-                name: VMName(unchecked: name), id: uuid(number), memoryMiB: 512, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-                firmware: .bios, disks: [VMDisk(name: "root", byteCount: 1 << 30)], interfaces: []),
+            definition: VMDefinition.sample(name, id: uuid(number), memoryMiB: 512, disks: [VMDisk(name: "root", byteCount: 1 << 30)]),
             extents: ["root": Extent(disk: dataDisk, byteOffset: UInt64(number) << 30, byteCount: 1 << 30)], firmwareVariables: nil,
             ownershipSlot: OwnershipSlot(disk: dataDisk, index: number))
     }
@@ -58,5 +57,13 @@ enum StateFixture {
             payload: try ClusterCoding.bytes(
                 of: CommandProposal(time: WallTime(milliseconds: Int64(index)), requestedBy: "root on node1", command: command)),
             votes: command.votes, chain: index)
+    }
+}
+
+/// Applies commands as the next entries of the log.
+func run(_ commands: [ClusterCommand], _ state: inout ClusterState) throws {
+    for command in commands {
+        try apply(command, at: StateFixture.place(state.appliedIndex + 1), to: &state)
+        state.appliedIndex += 1
     }
 }

@@ -1,6 +1,8 @@
 import ClusterModel
 import ClusterStore
+import Executors
 import Foundation
+import TestSupport
 import Testing
 
 @testable import StoreWriter
@@ -10,10 +12,8 @@ import Testing
 /// - Parameter inMemory: For tests that make hundreds of files and work out themselves what a disk would lose: a sync costs nothing there.
 func withFolder<Result>(inMemory: Bool = false, _ body: (String) async throws -> Result) async throws -> Result {
     let isThere = inMemory && FileManager.default.isWritableFile(atPath: "/dev/shm")
-    let folder = (isThere ? "/dev/shm" : NSTemporaryDirectory()) + "/store-\(UUID().uuidString.prefix(8))"
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(atPath: folder) }
-    return try await body(folder)
+    let folder = try TemporaryPath.directory("store", in: isThere ? "/dev/shm" : FileManager.default.temporaryDirectory.path)
+    return try await body(folder.path)
 }
 
 func openStore(_ folder: String) async throws(StoreError) -> ConfigurationStore {
@@ -69,8 +69,7 @@ struct FileSet {
 /// Runs ``StoreWriter`` in a process of its own.
 enum Writer {
     static var program: String {
-        let tests = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
-        return URL(fileURLWithPath: tests).deletingLastPathComponent().path + "/StoreWriter"
+        return buildDirectory + "/StoreWriter"
     }
 
     struct Outcome {
@@ -93,8 +92,7 @@ enum Writer {
         process.standardOutput = try FileHandle(forWritingTo: URL(fileURLWithPath: output))
         process.standardError = try FileHandle(forWritingTo: URL(fileURLWithPath: errors))
         try process.run()
-        let deadline = ContinuousClock.now + (killAfter ?? .seconds(60))
-        while process.isRunning, ContinuousClock.now < deadline { try await Task.sleep(for: .milliseconds(killAfter == nil ? 10 : 1)) }
+        await poll(within: killAfter ?? .seconds(60), every: .milliseconds(killAfter == nil ? 10 : 1)) { !process.isRunning }
         kill(process.processIdentifier, SIGKILL)
         process.waitUntilExit()
         let text = String(decoding: FileManager.default.contents(atPath: output) ?? Data(), as: UTF8.self)

@@ -119,14 +119,13 @@ struct SiteGuest: Sendable {
             var gapMaxMs: Double
         }
         let lab = sites.hq.lab
-        let trace = "/var/tmp/apus-probe-\(UUID().uuidString)"
-        defer { try? FileManager.default.removeItem(atPath: trace) }
-        let probe = try lab.client.start([lab.tools.client, "echo", address, "--interval-ms", "20", "--trace", trace], seconds: 3_600)
+        let trace = TemporaryPath("probe", in: "/var/tmp")
+        let probe = try lab.client.start([lab.tools.client, "echo", address, "--interval-ms", "20", "--trace", trace.path], seconds: 3_600)
         defer { probe.terminate() }
         func waitForResponses() async throws {
-            let before = FileManager.default.contents(atPath: trace)?.count ?? 0
+            let before = FileManager.default.contents(atPath: trace.path)?.count ?? 0
             let responds = try await eventually(within: 120, every: 200) {
-                FileManager.default.contents(atPath: trace)?.count ?? 0 > before
+                FileManager.default.contents(atPath: trace.path)?.count ?? 0 > before
             }
             guard responds else { throw MissedDeadline("\(name) did not respond over TCP within 120 s.") }
         }

@@ -37,6 +37,13 @@ struct TestSite: Sendable {
         return result.output.trimmingCharacters(in: .whitespacesAndNewlines)
     }
 
+    /// Expects that an `apus` command fails with a message that contains `text`.
+    func refuse(_ arguments: String, with text: String, sourceLocation: SourceLocation = #_sourceLocation) async throws {
+        let result = try await attempt(arguments)
+        let isExpected = !result.isSuccess && result.errors.replacing("\n", with: " ").contains(text)
+        #expect(isExpected, "\(arguments): \(result.output) \(result.errors)", sourceLocation: sourceLocation)
+    }
+
     /// Runs an `apus` command that is allowed to fail.
     func attempt(_ arguments: String, on node: String? = nil, seconds: Int = 240) async throws -> CommandResult {
         try await start(arguments, on: node, seconds: seconds).result()
@@ -66,8 +73,7 @@ struct TestSite: Sendable {
     }
 
     func formCluster() async throws {
-        try await lab.formCluster(witness: stage.hasWitness ? .disk(try await lab.diskID(lun: 1)) : .none)
-        try await stage.wait(until: "the level is raised", of: [stage.nodes[0]]) { $0.values.first?.usesMigrationNetwork == true }
+        try await stage.formCluster()
         try await stage.settle()
         try await lab.makeVolume()
     }

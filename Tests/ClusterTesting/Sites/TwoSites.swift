@@ -46,17 +46,16 @@ struct TwoSites: Sendable {
         try await TestLab.run(prefix: prefix) {
             let lab = try await TwoSiteLab.up(hq: describe(hq), dr: describe(dr), tools: .find())
             let sites = TwoSites(lab: lab, hq: TestSite(lab.hq), dr: TestSite(lab.dr))
-            var failure: (any Error)?
-            do {
+            try await withCleanup {
                 for site in lab.sites { try await prepare(site) }
                 async let second: Void = sites.dr.formCluster()
                 try await sites.hq.formCluster()
                 try await second
                 if let quota { try await lab.pair(quota: quota) }
                 try await test(sites)
-            } catch { failure = error }
-            for site in sites.all { await site.stage.close() }
-            if let failure { throw failure }
+            } cleanup: {
+                for site in sites.all { await site.stage.close() }
+            }
         }
     }
 
@@ -94,9 +93,8 @@ struct TwoSites: Sendable {
         }
         if firmware != nil { try await type.makeImage(at: site.node("n1").stateFolder + "/guest.img", options: options, tools: tools) }
         let boot = if let firmware { firmware } else { try await type.directBoot(options: options, tools: tools) }
-        var definition = VMDefinition(
-            name: VMName(unchecked: "web\(number)"), id: UUID(), memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-            firmware: boot, disks: disks,
+        var definition = VMDefinition.sample(
+            "web\(number)", memoryMiB: 256, firmware: boot, disks: disks,
             interfaces: [VMInterface(name: "net0", mac: try #require(MACAddress("52:54:00:00:00:0\(number)")), bridge: "br0")])
         try customize(&definition)
         _ = try await site.client("n1").createMachine(

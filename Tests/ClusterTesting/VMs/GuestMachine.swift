@@ -6,40 +6,17 @@ import LabTesting
 import NodeClient
 import Testing
 
-/// A virtual machine of the cluster, with a guest that writes a journal to its disk, and what the tests do to it and want to know of it.
-struct GuestMachine: Sendable {
-    /// In the lab's clusters; small rings, so that reading one takes no time.
-    static let journalByteCount: UInt64 = 4 << 20
+/// A VM of a ``ClusterStage``.
+typealias GuestMachine = LabMachine<ClusterStage>
+
+extension ClusterStage: MachineStage {
+    static let macPrefix = "52:54:00:00:00"
+    static let operationTimeout: Duration? = .seconds(60)
+}
+
+extension GuestMachine {
     /// The image of the minimal guest, as the nodes see it. It survives a power cut.
     static let image = "/var/lib/apus/guest.img"
-    private static let journalOption = "apus.journal=40:/dev/vda:\(LabGuest.journalOffset):\(journalByteCount)"
-
-    let stage: ClusterStage
-    let name: VMName
-    var id = UUID()
-    /// The disk that ``journal()`` reads.
-    var journalDisk = "root"
-    let guest: LabGuestType
-    let mac: String
-    let onCrash: CrashPolicy
-    let isThin: Bool
-    let memoryMiB: Int
-    /// Gives a directly booted minimal guest a second disk, on which it transfers 16 MiB in each period of so many milliseconds.
-    var bulkPeriod: Int?
-
-    /// - Parameter number: 1 to 9; makes its name and its addresses.
-    init(
-        _ stage: ClusterStage, number: Int, guest: LabGuestType = .minimal, onCrash: CrashPolicy = .restart, isThin: Bool = false,
-        memoryMiB: Int = 256
-    ) {
-        self.guest = guest
-        self.memoryMiB = memoryMiB
-        self.isThin = isThin
-        self.stage = stage
-        name = VMName(unchecked: "web\(number)")
-        mac = "52:54:00:00:00:0\(number)"
-        self.onCrash = onCrash
-    }
 
     /// Creates ``image`` and a volume for VMs. Call it once for each lab.
     static func prepare(_ stage: ClusterStage) async throws {
@@ -49,9 +26,6 @@ struct GuestMachine: Sendable {
         }
         try await stage.lab.makeVolume()
     }
-
-    /// Each operation may take as long as an operator would wait.
-    func client(_ node: NodeName) throws -> NodeClient { try stage.client(of: node).waiting(.seconds(60)) }
 
     /// Returns the path of an image that boots ``guest``, as the nodes see it. The first call for Linux creates that image.
     func bootImage() async throws -> String {
@@ -64,21 +38,10 @@ struct GuestMachine: Sendable {
         return "/var/lib/apus/linux.img"
     }
 
-    /// Firmware that boots the same guest as ``bootImage()``, but faster.
-    func directBoot() async throws -> Firmware {
-        let bulk = bulkPeriod.map { ["apus.bulk=\($0)"] } ?? []
-        return try await guest.directBoot(options: [Self.journalOption] + bulk, tools: stage.lab.tools)
-    }
-
     /// - Parameter bootsFromDisk: Pass false to save CPU time, unless the boot is to prove that the disk is intact.
     func create(on node: NodeName = ClusterStage.n1, bootsFromDisk: Bool = true) async throws {
-        let firmware = bootsFromDisk ? .bios : try await directBoot()
-        let definition = VMDefinition(
-            name: name, id: id, memoryMiB: memoryMiB, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: firmware,
-            disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: isThin ? true : nil)]
-                + (bulkPeriod == nil ? [] : [VMDisk(name: "bulk", byteCount: 32 << 20)]),
-            interfaces: [VMInterface(name: "net0", mac: try #require(MACAddress(mac)), bridge: "br0", hasMACFilter: true)],
-            onCrash: onCrash)
+        var definition = try definition
+        if !bootsFromDisk { definition.firmware = try await directBoot() }
         let image = bootsFromDisk ? try await bootImage() : Self.image
         _ = try await client(node).createMachine(CreateMachineRequest(definition: definition, image: image))
     }
@@ -120,16 +83,6 @@ struct GuestMachine: Sendable {
 
     // MARK: Looking
 
-    /// What a node shows of it; nil when its service does not answer, or shows no such machine.
-    func seen(from node: NodeName) async -> VMStatus? {
-        let all = try? await stage.client(of: node).waiting(.seconds(5)).machines()
-        return all?.first { $0.machine.name == name }
-    }
-
-    /// Its QEMU processes on a node.
-    func processes(on node: NodeName) throws -> [Int32] { try stage.node(node).processes(of: id) }
-    func folder(on node: NodeName) throws -> String { try stage.node(node).folder(of: name) }
-
     /// Where it runs when all is at rest: both nodes agree on owner and epoch, one QEMU is there, on the owner, and no migration goes on.
     private func restingPlace() async throws -> (node: NodeName, epoch: UInt64)? {
         guard let first = await seen(from: ClusterStage.n1), let second = await seen(from: ClusterStage.n2),
@@ -144,25 +97,8 @@ struct GuestMachine: Sendable {
 
     /// Waits until it is at rest in a whole cluster.
     func settle(within seconds: Double = 60) async throws -> (node: NodeName, epoch: UInt64) {
-        var place: (node: NodeName, epoch: UInt64)?
-        let isSettled = try await eventually(within: seconds) {
-            place = try await restingPlace()
-            return place != nil
-        }
-        if !isSettled { throw MissedDeadline("It does not come to rest: \(await story())") }
-        return try #require(place)
-    }
-
-    /// What the nodes say of it, for the message of a test that fails.
-    func story() async -> String {
-        var parts: [String] = []
-        for node in ClusterStage.nodes {
-            let status = await seen(from: node)
-            let processes = (try? processes(on: node)) ?? []
-            let words = status.map { "\($0.state.rawValue) on \($0.owner?.rawValue ?? "-") epoch \($0.epoch) \($0.note ?? "")" }
-            parts.append("\(node) says \(words ?? "nothing"), has QEMU \(processes)")
-        }
-        return parts.joined(separator: "; ")
+        if let place = try await waitForValue(within: seconds, restingPlace) { return place }
+        throw MissedDeadline("It does not come to rest: \(await story())")
     }
 
     // MARK: Acting
@@ -178,7 +114,7 @@ struct GuestMachine: Sendable {
         try await makeWhole()
         if await seen(from: node)?.state == .stopped { _ = try await client(node).startMachine(name) }
         guard try await settle().node != node else { return }
-        let record = try await record(of: start(to: node), on: other(node))
+        let record = try await record(of: start(to: node))
         try #require(record.outcome == .completed, "\(record.message)")
         _ = try await settle()
     }
@@ -189,50 +125,31 @@ struct GuestMachine: Sendable {
                 vm: name, destination: node, kind: kind, maxBlackoutMilliseconds: 1_000, bandwidthBitsPerSecond: bandwidth))
     }
 
-    /// Waits for what the source says at the end.
-    func record(of migration: MigrationStatus, on node: NodeName, within seconds: Double = 60) async throws -> MigrationRecord {
-        var record: MigrationRecord?
-        let hasEnded = try await eventually(within: seconds) {
-            record = try? await stage.client(of: node).ownMigrations().first { $0.id == migration.id }?.record
-            return record != nil
-        }
-        if !hasEnded { throw MissedDeadline("The migration does not end. \(await story())") }
-        return try #require(record)
+    /// Migrates the VM from the other node, and expects that the migration completes.
+    func migrate(to node: NodeName, _ kind: MigrationKind = .live, sourceLocation: SourceLocation = #_sourceLocation) async throws {
+        let record = try await record(of: start(to: node, kind))
+        #expect(record.outcome == .completed, "\(record.message)", sourceLocation: sourceLocation)
     }
 
     /// Starts a migration and returns when it is held in this phase.
     func hold(_ phase: HeldMoment, movingTo node: NodeName) async throws -> (migration: MigrationStatus, held: HeldPhase) {
         let held = try stage.node(other(node)).hold(phase.rawValue)
         let migration = try await start(to: node)
-        var last: MigrationStatus?
-        let isThere = try await eventually(within: 40, every: 5) {
-            last = try? await stage.client(of: other(node)).ownMigrations().first { $0.id == migration.id }
-            return last?.progress.phase == phase.phase || last?.record != nil
-        }
-        try #require(isThere && last?.progress.phase == phase.phase, "It is not \(phase): \(String(describing: last))")
+        try await wait(for: phase.phase, of: migration, within: 40)
         return (migration, held)
     }
 
     /// Runs a command on the console of a Linux guest, and returns its output.
     func run(_ command: String, on node: NodeName, within seconds: Double = 120) async throws -> String {
-        let typing = #"""
-            my $console = IO::Socket::UNIX->new($ARGV[0]) or die "console: $!";
-            print $console "\n$ARGV[1]\n"; $console->flush; sleep 1
-            """#
         let mark = UUID().uuidString.prefix(8)
         // The console shows the line itself, too.
         let line = "echo \"<\"\(mark):$(\(command)):\(mark)"
-        _ = try await stage.node(node).exec(
-            ["perl", "-MIO::Socket::UNIX", "-e", typing, "/run/apus/machines/\(name)/serial.sock", line])
-        var words: String?
+        try await type(line, on: node)
         let path = try folder(on: node) + "/serial.log"
-        _ = try await eventually(within: seconds, every: 200) {
+        let words = try await waitForValue(within: seconds, every: 200) { () -> String? in
             let text = String(decoding: try Data(contentsOf: URL(filePath: path)), as: UTF8.self)
-            guard let start = text.range(of: "<\(mark):")?.upperBound, let end = text[start...].range(of: ":\(mark)")?.lowerBound else {
-                return false
-            }
-            words = String(text[start..<end])
-            return true
+            guard let start = text.range(of: "<\(mark):")?.upperBound else { return nil }
+            return text[start...].range(of: ":\(mark)").map { String(text[start..<$0.lowerBound]) }
         }
         return try #require(words, "The guest does not answer: \(command)")
     }
@@ -294,29 +211,6 @@ struct GuestMachine: Sendable {
         try await volumes.read(client.machine(name).machine.extents(of: "root")).write(to: URL(filePath: image))
         let journal = try await stage.lab.journalReport(image: image, byteCount: Self.journalByteCount)
         try #require(journal.good, "\(journal)")
-    }
-
-    /// Reads the guest's journal on its volume at one moment.
-    func journal() async throws -> JournalReport {
-        let client = try client(ClusterStage.n1)
-        var extent = try #require(try await client.machine(name).machine.extents[journalDisk])
-        extent.byteOffset += LabGuest.journalOffset
-        var disks: [SharedDiskStatus] = []
-        // A node whose SAN has just come back logs in first.
-        _ = try await eventually(within: 60) {
-            disks = try await client.disks()
-            return disks.contains { $0.id == extent.disk }
-        }
-        let copy = try stage.lab.scratchFolder() + "/journal"
-        // A guest that writes while it is read would look as if records were missing.
-        let stopped = try ClusterStage.nodes.flatMap { try processes(on: $0) }
-        for process in stopped { kill(process, SIGSTOP) }
-        defer { for process in stopped { kill(process, SIGCONT) } }
-        try await Task.sleep(for: .milliseconds(20))
-        let bytes = try await LabVolumes(stage.lab, volumes: disks).read([extent], limit: Self.journalByteCount)
-        for process in stopped { kill(process, SIGCONT) }
-        try bytes.write(to: URL(filePath: copy))
-        return try await stage.lab.journalReport(copy, offset: 0, byteCount: Self.journalByteCount)
     }
 }
 

@@ -1,3 +1,4 @@
+import ClusterModel
 import Foundation
 import Lab
 import LabTesting
@@ -14,15 +15,20 @@ struct MachinesTrait: SuiteTrait, TestScoping {
     var bootsMachine = true
     /// See ``GuestMachine/create(on:bootsFromDisk:)``.
     var bootsFromDisk = true
-    /// See ``ClusterStage/build(prefix:nodes:hasWitness:links:usesMigrationNetwork:tools:_:)``.
+    /// See ``ClusterStage/run(nodes:hasWitness:storage:ceph:links:usesMigrationNetwork:tools:prepare:test:)``.
     var usesMigrationNetwork = false
 
     static func get() throws -> GuestMachine { try #require(machine, "This test runs without its lab.") }
 
+    /// Returns the suite's VM when it runs on a node of a healthy cluster.
+    static func machine(on node: NodeName) async throws -> GuestMachine {
+        let machine = try get()
+        try await machine.bring(to: node)
+        return machine
+    }
+
     func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
-        let prefix = labPrefix.own
-        try await TestLab.run(prefix: prefix) {
-            let stage = try await ClusterStage.build(prefix: prefix, nodes: 2, hasWitness: true, usesMigrationNetwork: usesMigrationNetwork)
+        try await ClusterStage.run(nodes: 2, hasWitness: true, usesMigrationNetwork: usesMigrationNetwork) { stage in
             try await stage.settle()
             try await GuestMachine.prepare(stage)
             let machine = GuestMachine(stage, number: 1, guest: guest)
@@ -32,7 +38,6 @@ struct MachinesTrait: SuiteTrait, TestScoping {
                 try await machine.waitForGuest()
             }
             try await Self.$machine.withValue(machine) { try await function() }
-            await stage.close()
         }
     }
 }

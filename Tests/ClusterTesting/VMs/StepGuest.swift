@@ -53,11 +53,7 @@ final class StepGuest {
     func nextLine() async throws -> Line {
         // The first read can end a deleted log, and the second then reads its successor.
         for _ in 0..<2 { _ = try newLines() }
-        var line: Line?
-        _ = try await eventually(within: 90, every: 100) {
-            line = try newLines().last
-            return line != nil
-        }
+        let line = try await waitForValue(within: 90, every: 100) { try newLines().last }
         guard let line else { throw MissedDeadline("The guest printed no step within 90 s: \(paths)") }
         return line
     }

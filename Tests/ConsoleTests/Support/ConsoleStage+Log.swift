@@ -22,8 +22,7 @@ extension ConsoleStage {
         try await store.make([.append(try Self.entries(of: machines, owner: founder, after: try await store.position))])
         try await store.close()
         try await node.powerOn()
-        let areThere = try await eventually(within: 60) { (try? await client.machines().count) == count }
-        try #require(areThere, "The machines of the log are not there.")
+        try await requireEventually(within: 60, "The machines of the log are not there.") { (try? await client.machines().count) == count }
     }
 
     private static func entries(of machines: [VirtualMachine], owner: NodeID, after last: ReplicaPosition) throws -> [LogEntry] {
@@ -42,10 +41,7 @@ extension ConsoleStage {
     }
 
     private static func machine(_ number: Int, on disk: DiskID) -> VirtualMachine {
-        let definition = VMDefinition(
-            name: VMName(unchecked: "m\(number)"), id: UUID(), memoryMiB: 1_024, vcpus: 1, cpuModel: "Nehalem",
-            machineType: "pc-q35-7.2", firmware: .bios, disks: [], interfaces: [])
-        return VirtualMachine(
-            definition: definition, extents: [:], firmwareVariables: nil, ownershipSlot: OwnershipSlot(disk: disk, index: number))
+        let definition = VMDefinition.sample("m\(number)", memoryMiB: 1_024)
+        return VirtualMachine.sample(definition, on: disk, slot: number)
     }
 }

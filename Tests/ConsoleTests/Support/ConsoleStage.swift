@@ -12,7 +12,7 @@ import Testing
 ///
 /// `n1` and `n2` form the cluster `lab` with a witness, a volume and the user anna. The other nodes belong to no cluster; a story takes
 /// `n3` into it, another one forms a cluster of `n4` and `n5`, and `n6` is for ``enterMachines(_:)``.
-struct ConsoleStage: Sendable {
+struct ConsoleStage: LabStage {
     @TaskLocal static var current: ConsoleStage?
     static func get() throws -> ConsoleStage { try #require(current, "This test runs without its lab.") }
 
@@ -30,7 +30,7 @@ struct ConsoleStage: Sendable {
     let browser: Browser
 
     func node(_ name: String) throws -> LabNode { try lab.node(name) }
-    func client(_ name: String) throws -> NodeClient { NodeClient(socketPath: try node(name).apiSocket).waiting(.seconds(60)) }
+    func client(_ name: String) throws -> NodeClient { try client(of: node(name).name) }
 
     // MARK: Pages
 
@@ -68,19 +68,17 @@ struct ConsoleStage: Sendable {
         if guest == .linux, !Self.linuxVMs.withLock({ $0.contains(name) }) { try await purgeIfPresent(name) }
         if try await !client.machines().contains(where: { $0.machine.name == name }) {
             let number = Self.nextMACByte.add(1, ordering: .relaxed).oldValue
-            let definition = VMDefinition(
-                name: name, id: UUID(), memoryMiB: 128, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
-                disks: [VMDisk(name: "system", byteCount: 64 << 20)],
-                interfaces: [VMInterface(name: "lan", mac: try #require(MACAddress("52:54:00:00:01:\(hex(number))")), bridge: "br0")],
-                vnc: true)
+            var definition = VMDefinition.sample(
+                name, memoryMiB: 128, disks: [VMDisk(name: "system", byteCount: 64 << 20)],
+                interfaces: [VMInterface(name: "lan", mac: try #require(MACAddress("52:54:00:00:01:\(hex(number))")), bridge: "br0")])
+            definition.vnc = true
             let image = guest == .linux ? try await linuxImage() : Self.image
             _ = try await client.createMachine(CreateMachineRequest(definition: definition, image: image))
             if guest == .linux { Self.linuxVMs.withLock { _ = $0.insert(name) } }
         }
         let isStopped = try await client.machine(name).state == .stopped
         if isStopped { _ = try await client.startMachine(name) }
-        let runs = try await eventually(within: 60) { try await client.machine(name).state == .running }
-        try #require(runs, "\(name) does not run.")
+        try await requireEventually(within: 60, "\(name) does not run.") { try await client.machine(name).state == .running }
         guard guest == .linux, isStopped else { return }
         let host = try await node(owner(of: name.rawValue))
         try await GuestConsole(host.folder(of: name) + "/serial.log").wait(for: "BOOTED", seconds: 120)
@@ -104,9 +102,7 @@ struct ConsoleStage: Sendable {
     func idleMachines(_ count: Int) async throws -> [String] {
         let (client, names) = (try client("n1"), (1...count).map { "idle\($0)" })
         for name in names {
-            let definition = VMDefinition(
-                name: VMName(unchecked: name), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-                firmware: .bios, disks: [], interfaces: [])
+            let definition = VMDefinition.sample(name)
             _ = try await client.createMachine(CreateMachineRequest(definition: definition))
             _ = try await client.startMachine(definition.name)
         }

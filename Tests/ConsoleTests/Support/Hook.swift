@@ -18,10 +18,9 @@ struct Hook {
             http.server.ThreadingHTTPServer(("\(LabNetwork.sanAddress)", 8099), Hook).serve_forever()
             """
         server = try lab.san.start(["/usr/bin/python3", "-c", script])
-        let isThere = try await eventually(within: 20) {
+        try await requireEventually(within: 20) {
             try await lab.san.exec(["curl", "--silent", Self.url, "--output", "/dev/null"]).isSuccess
         }
-        try #require(isThere)
     }
 
     func close() { server.terminate() }

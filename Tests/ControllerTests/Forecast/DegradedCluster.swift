@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import SeededRandom
+import TestSupport
 
 /// A seeded cluster with faults. It holds the truth about its hosts, which the rules see only through ``facts(of:)``.
 struct DegradedCluster {
@@ -62,11 +63,9 @@ struct DegradedCluster {
 
     private mutating func addVM(to owner: TestNode, among nodes: [TestNode]) {
         let number = state.machines.count
-        var definition = VMDefinition(
-            name: VMName(unchecked: "vm\(number)"), id: UUID(), memoryMiB: 256 << random.below(4), vcpus: 1, cpuModel: "Nehalem",
-            machineType: "pc-q35-7.2",
-            firmware: random.pick([.uefi, .bios, .kernel(path: Self.kernel, initrd: nil, commandLine: "")]) ?? .bios,
-            disks: [], interfaces: [])
+        var definition = VMDefinition.sample(
+            "vm\(number)", memoryMiB: 256 << random.below(4),
+            firmware: random.pick([.uefi, .bios, .kernel(path: Self.kernel, initrd: nil, commandLine: "")]) ?? .bios)
         if random.chance(700), let mac = MACAddress("52:54:00:00:00:01") {
             definition.interfaces = [VMInterface(name: "lan", mac: mac, bridge: "br0")]
         }

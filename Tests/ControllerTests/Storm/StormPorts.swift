@@ -7,6 +7,7 @@ import Membership
 import NodeContext
 import NodeStorage
 import QEMU
+import TestSupport
 import VMProcess
 
 @testable import Failover
@@ -122,10 +123,8 @@ extension StormPorts: ClusterNodes {
         let site = await call { $0 }
         let peer = try peer(node, in: site)
         let count = site.state.machines(ownedBy: peer).count
-        var facts = NodeFacts(
-            node: node, apusVersion: "1", qemuVersion: "7", acceleration: .kvm, accelerationEvidence: "", machineTypes: ["pc-q35-7.2"],
-            cpuModels: ["Nehalem"], memoryTotalMiB: 8_192, memoryAvailableMiB: 8_192 - 512 * count, bridges: [],
-            disks: site[peer].reachesSAN ? [volume] : [], machinesRunning: count, acceptsPostCopy: true)
+        var facts = NodeFacts.sample(
+            node, totalMiB: 8_192, freeMiB: 8_192 - 512 * count, disks: site[peer].reachesSAN ? [volume] : [], machinesRunning: count)
         facts.isCompared = site[peer].gate?.mayStart
         return facts
     }

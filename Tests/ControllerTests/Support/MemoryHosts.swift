@@ -4,6 +4,7 @@ import ClusterRules
 import Executors
 import Foundation
 import NodeStorage
+import TestSupport
 
 @testable import Failover
 
@@ -55,12 +56,10 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
     // MARK: Nodes
 
     func facts(of node: NodeName) -> NodeFacts {
-        NodeFacts(
-            node: node, apusVersion: "1", qemuVersion: faults.qemuVersions[node] ?? "7", acceleration: .kvm, accelerationEvidence: "",
-            machineTypes: ["pc-q35-7.2"],
-            cpuModels: ["Nehalem"], memoryTotalMiB: 8_192,
-            memoryAvailableMiB: faults.withoutMemory.contains(node) ? faults.remainingMiB : 4_096, bridges: [],
-            disks: faults.withoutStorage.contains(node) ? [] : [volume], machinesRunning: 0, acceptsPostCopy: true)
+        NodeFacts.sample(
+            node, qemuVersion: faults.qemuVersions[node] ?? "7", totalMiB: 8_192,
+            freeMiB: faults.withoutMemory.contains(node) ? faults.remainingMiB : 4_096,
+            disks: faults.withoutStorage.contains(node) ? [] : [volume])
     }
 
     func machines(on node: NodeName) async -> [VMStatus] {

@@ -5,6 +5,7 @@ import Foundation
 import Logging
 import Membership
 import NodeContext
+import TestSupport
 
 let (n1, n2, n3) = (TestNode(1), TestNode(2), TestNode(3))
 let volume = DiskID("naa.0002")
@@ -55,9 +56,7 @@ actor MemoryLog: LeaderLog {
     /// Adds a running VM with 512 MiB of memory.
     func addMachine(_ name: VMName, on owner: TestNode) throws {
         let number = state.machines.count + 1
-        let definition = VMDefinition(
-            name: name, id: UUID(), memoryMiB: 512, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
-            disks: [VMDisk(name: "root", byteCount: 1 << 30)], interfaces: [])
+        let definition = VMDefinition.sample(name, memoryMiB: 512, disks: [VMDisk(name: "root", byteCount: 1 << 30)])
         let machine = VirtualMachine(
             definition: definition, extents: ["root": Extent(disk: volume, byteOffset: UInt64(number) << 30, byteCount: 1 << 30)],
             firmwareVariables: nil, ownershipSlot: OwnershipSlot(disk: volume, index: number))

@@ -2,6 +2,7 @@ import ClusterModel
 import Foundation
 import Glibc
 import Synchronization
+import TestSupport
 import UnixSockets
 
 @testable import QEMU
@@ -58,11 +59,8 @@ final class MemoryQEMU: Sendable {
         guard let identity = ProcessIdentity.current(shell.processIdentifier) else { throw Failure(reason: "The shell has exited.") }
         try "\(identity.processID) \(identity.startTicks)\n".write(toFile: folder.processRecord, atomically: true, encoding: .utf8)
         // The arguments of a new process appear in /proc a moment after it has started.
-        for _ in 0..<10_000 {
-            if MachineProcess.adopt(folder: folder) != nil { break }
-            try await Task.sleep(for: .milliseconds(2))
-        }
-        guard let found = MachineProcess.adopt(folder: folder) else { throw Failure(reason: "The shell was not found.") }
+        let found = try await waitForValue(within: 60, every: 2) { MachineProcess.adopt(folder: folder) }
+        guard let found else { throw Failure(reason: "The shell was not found.") }
         process = found
         unlink(folder.controlSocket)
         listener = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)

@@ -1,6 +1,7 @@
 import ClusterModel
 import Corosync
 import Foundation
+import TestSupport
 import Testing
 
 extension RealCorosync {
@@ -46,11 +47,7 @@ extension RealCorosync {
                 // A crash leaves the pid file; the lock on it does not lie.
                 let number = try #require(pid_t((try await probe.ask("state").state ?? "").split(separator: " ").last ?? ""))
                 kill(number, SIGKILL)
-                let deadline = ContinuousClock.now + .seconds(5)
-                while try await probe.ask("state").state != "stopped" {
-                    try #require(ContinuousClock.now < deadline)
-                    try await Task.sleep(for: .milliseconds(20))
-                }
+                try await requireEventually(within: 5, every: 20) { try await probe.ask("state").state == "stopped" }
                 // A crash leaves the memory that it shared with its clients, too.
                 let list = try cluster.node(1).enter + ["ls", "/dev/shm"]
                 #expect(try await TestCluster.run(list).contains("qb-\(number)-"))
@@ -101,9 +98,7 @@ extension RealCorosync {
 
         @Test("A node is added while the others run; a file that is not usable never gets to Corosync, and one that did changes nothing")
         func reload() async throws {
-            try await TestCluster.with(nodes: 2) { cluster in
-                let one = try await QuorumNode(1, in: cluster, vote: true)
-                let two = try await QuorumNode(2, in: cluster, vote: true)
+            try await QuorumNode.withVotingPair { cluster, one, two in
                 try await one.expect(quorate: true, total: 3, "two nodes and a witness")
                 var larger = cluster.configuration
                 larger.version += 1
@@ -156,13 +151,11 @@ extension RealCorosync {
         }
 
         private func waitForLinks(_ probe: Probe, _ expected: [String]) async throws {
-            let deadline = ContinuousClock.now + .seconds(8)
-            while ContinuousClock.now < deadline {
-                let links = try await probe.ask("links 2").links ?? []
-                if links.map({ $0.split(separator: " ").prefix(2).joined(separator: " ") }) == expected { return }
-                try await Task.sleep(for: .milliseconds(50))
+            var links: [String] = []
+            try await requireEventually(within: 8, "links never were \(expected): \(links)") {
+                links = try await probe.ask("links 2").links ?? []
+                return links.map { $0.split(separator: " ").prefix(2).joined(separator: " ") } == expected
             }
-            throw TestFailure("links never were \(expected): \(try await probe.ask("links 2").links ?? [])")
         }
     }
 }

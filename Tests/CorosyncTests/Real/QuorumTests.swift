@@ -1,5 +1,6 @@
 import Corosync
 import Foundation
+import TestSupport
 import Testing
 
 extension RealCorosync {
@@ -7,9 +8,7 @@ extension RealCorosync {
     @Suite struct QuorumTests {
         @Test("Two nodes and a witness: what each vote, loss and silence does")
         func twoNodesAndWitness() async throws {
-            try await TestCluster.with(nodes: 2) { cluster in
-                let one = try await QuorumNode(1, in: cluster, vote: true)
-                let two = try await QuorumNode(2, in: cluster, vote: true)
+            try await QuorumNode.withVotingPair { cluster, one, two in
                 try await one.expect(quorate: true, total: 3, "all present")
                 try await two.expect(quorate: true, total: 3, "all present")
                 let info = try await one.probe.ask("info 1")
@@ -41,9 +40,7 @@ extension RealCorosync {
 
         @Test("A cut link: two devices that both vote make both sides quorate, so the reservation has to decide; then one side is")
         func cutLink() async throws {
-            try await TestCluster.with(nodes: 2) { cluster in
-                let one = try await QuorumNode(1, in: cluster, vote: true)
-                let two = try await QuorumNode(2, in: cluster, vote: true)
+            try await QuorumNode.withVotingPair { cluster, one, two in
                 try await one.expect(quorate: true, total: 3, "all present")
                 let marks = (one.probe.mark, two.probe.mark)
                 try await cluster.cut(2)
@@ -166,9 +163,7 @@ extension RealCorosync {
 
         @Test("A reload changes votes at run time, with a device too; one that leaves the nodes a single vote switches the device off")
         func reloadedVotes() async throws {
-            try await TestCluster.with(nodes: 2) { cluster in
-                let one = try await QuorumNode(1, in: cluster, vote: true)
-                let two = try await QuorumNode(2, in: cluster, vote: true)
+            try await QuorumNode.withVotingPair { cluster, one, two in
                 try await one.expect(quorate: true, total: 3, "all present")
                 try await two.expect(quorate: true, total: 3, "all present")
                 var heavier = cluster.configuration

@@ -1,5 +1,6 @@
 import Foundation
 import Synchronization
+import TestSupport
 
 /// A running `CorosyncProbe` inside a node.
 final class Probe: Sendable {
@@ -66,11 +67,8 @@ final class Probe: Sendable {
     func line(
         _ what: String, after mark: Int = 0, within limit: Duration = .seconds(30), where fits: (ProbeLine) -> Bool
     ) async throws -> ProbeLine {
-        let deadline = ContinuousClock.now + limit
-        while ContinuousClock.now < deadline {
-            if let found = lines(after: mark).first(where: fits) { return found }
-            try await Task.sleep(for: .milliseconds(5))
-        }
+        let found = try await waitForValue(within: limit / .seconds(1), every: 5) { lines(after: mark).first(where: fits) }
+        if let found { return found }
         let said = lines(after: mark).suffix(12).map { "\($0)" }.joined(separator: "\n")
         throw TestFailure("no \(what) within \(limit). Since the mark:\n\(said)\n\(state.withLock { $0.junk })")
     }

@@ -1,3 +1,5 @@
+import TestSupport
+
 /// A probe with a quorum device.
 struct QuorumNode {
     let number: Int
@@ -13,16 +15,19 @@ struct QuorumNode {
         }
     }
 
+    /// Runs a test with a cluster of two nodes whose quorum devices both vote.
+    static func withVotingPair(_ body: (TestCluster, QuorumNode, QuorumNode) async throws -> Void) async throws {
+        try await TestCluster.with(nodes: 2) { try await body($0, QuorumNode(1, in: $0, vote: true), QuorumNode(2, in: $0, vote: true)) }
+    }
+
     /// Waits until this node counts so.
     func expect(quorate: Bool, total: Int? = nil, _ why: String, within limit: Duration = .seconds(15)) async throws {
-        let deadline = ContinuousClock.now + limit
         var last: ProbeLine?
-        while ContinuousClock.now < deadline {
-            let info = try await probe.ask("info \(number)")
-            if info.quorate == quorate, total == nil || info.total == total { return }
-            last = info
-            try await Task.sleep(for: .milliseconds(20))
+        let isMet = try await eventually(within: limit / .seconds(1), every: 20) {
+            last = try await probe.ask("info \(number)")
+            return last?.quorate == quorate && (total == nil || last?.total == total)
         }
+        if isMet { return }
         throw TestFailure(
             "\(why): node \(number) should be quorate=\(quorate) total=\(total.map(String.init) ?? "any"), but is \(String(describing: last))"
         )
@@ -30,12 +35,11 @@ struct QuorumNode {
 
     /// Insists that the node stays as it is for some time.
     func stays(quorate: Bool, for time: Duration, _ why: String) async throws {
-        let deadline = ContinuousClock.now + time
-        while ContinuousClock.now < deadline {
+        let changed = try await waitForValue(within: time / .seconds(1)) { () -> ProbeLine? in
             let info = try await probe.ask("info \(number)")
-            guard info.quorate == quorate else { throw TestFailure("\(why): node \(number) changed: \(info)") }
-            try await Task.sleep(for: .milliseconds(50))
+            return info.quorate == quorate ? nil : info
         }
+        if let changed { throw TestFailure("\(why): node \(number) changed: \(changed)") }
     }
 
     /// Waits for a ring of exactly these nodes, told after the mark.

@@ -1,8 +1,8 @@
 import ClusterModel
 import Corosync
 import Foundation
-import Subprocess
 import Synchronization
+import TestSupport
 import Testing
 
 /// Real Corosyncs on this host: each node a network and a mount namespace, with bridges between them that can be cut and divided.
@@ -154,11 +154,5 @@ final class TestCluster: Sendable {
     }
 
     @discardableResult
-    static func run(_ words: [String]) async throws -> String {
-        let ended = try await Subprocess.run(
-            .name("timeout"), arguments: Arguments(["20"] + words), input: .none, output: .string(limit: 1 << 20),
-            error: .string(limit: 1 << 20))
-        guard ended.terminationStatus.isSuccess else { throw TestFailure("\(words.joined(separator: " ")): \(ended.standardError)") }
-        return ended.standardOutput
-    }
+    static func run(_ words: [String]) async throws -> String { try await checkProgram(words, seconds: 20) }
 }

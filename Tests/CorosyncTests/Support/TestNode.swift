@@ -1,4 +1,5 @@
 import Corosync
+import Executors
 import Foundation
 import Synchronization
 
@@ -36,11 +37,9 @@ final class TestNode: Sendable {
             """
         holder = try Self.launch(
             ["ip", "netns", "exec", space, "unshare", "-m", "--propagation", "private", "sh", "-c", mounts], record: folder + "/holder.pid")
-        let deadline = ContinuousClock.now + .seconds(10)
-        while !FileManager.default.fileExists(atPath: folder + "/ready") {
-            guard holder.isRunning, ContinuousClock.now < deadline else { throw TestFailure("node \(number) got no namespaces") }
-            try await Task.sleep(for: .milliseconds(5))
-        }
+        let (holder, ready) = (holder, folder + "/ready")
+        await poll(within: .seconds(10), every: .milliseconds(5)) { access(ready, F_OK) == 0 || !holder.isRunning }
+        guard access(ready, F_OK) == 0 else { throw TestFailure("node \(number) got no namespaces") }
     }
 
     var logPath: String { folder + "/log/corosync.log" }
@@ -70,9 +69,7 @@ final class TestNode: Sendable {
             Foundation.kill(daemon, SIGKILL)
         }
         if holder.isRunning { Foundation.kill(holder.processIdentifier, SIGKILL) }
-        for _ in 0..<200 where process?.isRunning == true || holder.isRunning {
-            try? await Task.sleep(for: .milliseconds(10))
-        }
+        await poll(within: .seconds(2), every: .milliseconds(10)) { process?.isRunning != true && !holder.isRunning }
     }
 
     private static func launch(_ words: [String], record: String) throws -> Process {

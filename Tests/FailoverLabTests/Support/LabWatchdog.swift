@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import Lab
 import LabTesting
@@ -28,12 +29,11 @@ struct LabWatchdog: Sendable {
         defer { close(descriptor) }
         var fedAt: ContinuousClock.Instant?
         var bytes = [UInt8](repeating: 0, count: 256)
-        while !Task.isCancelled {
+        for await _ in ticks(every: .milliseconds(50), startsNow: true) {
             let count = read(descriptor, &bytes, bytes.count)
             // "V" stops it, as the kernel's.
             if count > 0 { fedAt = bytes[count - 1] == UInt8(ascii: "V") ? nil : .now }
             if let fedAt, ContinuousClock.now - fedAt >= .seconds(seconds) { return try await node.powerOff() }
-            try? await Task.sleep(for: .milliseconds(50))
         }
     }
 }

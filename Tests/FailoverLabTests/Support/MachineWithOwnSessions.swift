@@ -33,8 +33,7 @@ struct MachineWithOwnSessions {
         let (user, secret) = machine.stage.lab.sanCredentials
         try await run("printf %s \"$0\" >\(folder)/chap && chown apus-qemu \(folder)/chap", [secret])
         kill(process, SIGKILL)
-        let isGone = try await eventually(within: 20) { try machine.processes(on: node.name).isEmpty }
-        try #require(isGone)
+        try await requireEventually(within: 20) { try machine.processes(on: node.name).isEmpty }
         try await node.giveToCommonUser(machine.name, machine.id)
 
         var words = ["-object", #"{"qom-type":"secret","id":"chap","file":"\#(folder)/chap"}"#]
@@ -55,10 +54,7 @@ struct MachineWithOwnSessions {
             hasBooted, "\(String(describing: try? String(contentsOfFile: machine.folder(on: node.name) + "/qemu.log", encoding: .utf8)))")
     }
 
-    private func run(_ script: String, _ words: [String]) async throws {
-        let result = try await node.exec(["sh", "-euc", script] + words)
-        try #require(result.isSuccess, "\(result)")
-    }
+    private func run(_ script: String, _ words: [String]) async throws { try await node.check(["sh", "-euc", script] + words) }
 
     /// The option for a block node, with the SAN in the place of the data path.
     private func direct(_ option: String, user: String) throws -> String {

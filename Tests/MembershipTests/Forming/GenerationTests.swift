@@ -2,7 +2,8 @@ import ClusterModel
 import ClusterRules
 import Foundation
 import NodeIdentity
-import Subprocess
+import Processes
+import TestSupport
 import Testing
 
 @testable import Membership
@@ -168,13 +169,10 @@ private struct Generations {
     func isTrusted(_ certificate: String, by roots: String) async throws -> Bool {
         let trusted = folder + "/trusted.pem"
         try Data(roots.utf8).write(to: URL(filePath: trusted))
-        let result = try await run(
-            .name("openssl"),
-            arguments: [
-                "verify", "-x509_strict", "-attime", "\(Int(now.timeIntervalSince1970))", "-purpose", "sslclient", "-no-CApath",
-                "-no-CAstore",
-                "-CAfile", trusted, "-untrusted", certificate, certificate,
-            ], output: .string(limit: 65_536), error: .string(limit: 65_536))
-        return result.terminationStatus.isSuccess
+        let options = [
+            "-x509_strict", "-attime", "\(Int(now.timeIntervalSince1970))", "-purpose", "sslclient", "-no-CApath", "-no-CAstore",
+        ]
+        return try await runProgram(["openssl", "verify"] + options + ["-CAfile", trusted, "-untrusted", certificate, certificate])
+            .isSuccess
     }
 }

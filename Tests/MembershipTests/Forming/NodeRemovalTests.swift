@@ -7,11 +7,6 @@ import Testing
 
 @Suite("Removing a node")
 struct NodeRemovalTests {
-    private final class Silence: MemberDelegate {
-        func standingChanged(_ standing: MembershipStanding, _ state: ClusterState) {}
-        func openWitness(_ witness: Witness, cluster: UUID) async throws -> WitnessPort? { nil }
-    }
-
     @Test("One that does not answer is off by an operator's word, not by a fence", arguments: [true, false])
     func word(wasForced: Bool) throws {
         let (id, name) = (try #require(NodeID(rawValue: 2)), try NodeName("n2"))
@@ -21,7 +16,7 @@ struct NodeRemovalTests {
             id: id, name: name, addresses: NodeAddresses(rings: [], migration: ""), presence: .lost, joinedAt: WallTime(milliseconds: 1),
             certificate: CertificateFacts(serial: "1", fingerprint: "f", notAfter: WallTime(milliseconds: 1)))
         let engine = MemberRunner(
-            folder: ClusterFolder(state: FileManager.default.temporaryDirectory.path + "/apus-none"), delegate: Silence(),
+            folder: ClusterFolder(state: FileManager.default.temporaryDirectory.path + "/apus-none"), delegate: MemberEndTests.Silence(),
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         let removal = NodeRemoval(node: id, name: name, engine: engine, requestedBy: "anna", wasForced: wasForced)
         let step = removal.nextStep(state)

@@ -25,8 +25,7 @@ enum Fault: String, CaseIterable, Sendable, CustomTestStringConvertible {
         case .killDestinationQEMUAndDelayReply:
             try await signalQEMU(SIGKILL, machine, destination)
             let rules = "table inet delay { chain out { type filter hook output priority 0; tcp sport 7060 drop; }; }"
-            let result = try await stage.node(destination).exec(["nft", rules])
-            try #require(result.isSuccess, "\(result)")
+            try await stage.node(destination).check(["nft", rules])
         case .stopSourceQEMU: try await signalQEMU(SIGSTOP, machine, source)
         case .stopDestinationQEMU: try await signalQEMU(SIGSTOP, machine, destination)
         case .killSourceService: try killService(stage, source)
@@ -49,8 +48,7 @@ enum Fault: String, CaseIterable, Sendable, CustomTestStringConvertible {
                 rm -r /run/apus/kept
                 dd if=/dev/zero of=/var/lib/apus/filler bs=4k 2>/dev/null || true
                 """
-            let result = try await stage.node(destination).exec(["sh", "-c", fill])
-            try #require(result.isSuccess, "\(result)")
+            try await stage.node(destination).check(["sh", "-c", fill])
         }
     }
 
@@ -60,16 +58,14 @@ enum Fault: String, CaseIterable, Sendable, CustomTestStringConvertible {
         switch self {
         case .killSourceQEMU, .killDestinationQEMU, .killSourceService, .killDestinationService, .breakMigrationConnections: break
         case .killDestinationQEMUAndDelayReply:
-            let result = try await stage.node(destination).exec(["nft", "delete table inet delay"])
-            try #require(result.isSuccess, "\(result)")
+            try await stage.node(destination).check(["nft", "delete table inet delay"])
         case .stopSourceQEMU: for process in try machine.processes(on: source) { kill(process, SIGCONT) }
         case .stopDestinationQEMU: for process in try machine.processes(on: destination) { kill(process, SIGCONT) }
         case .cutMigrationLink: try await stage.node(destination).restore(.migration)
         case .cutClusterLink: try await stage.node(destination).restore(.cluster)
         case .fullDestinationDisk:
             // The service may have opened its load archive meanwhile, and keeps it open.
-            let result = try await stage.node(destination).exec(["umount", "--lazy", "/var/lib/apus"])
-            try #require(result.isSuccess, "\(result)")
+            try await stage.node(destination).check(["umount", "--lazy", "/var/lib/apus"])
         }
     }
 

@@ -6,57 +6,22 @@ import LabTesting
 import NodeClient
 import Testing
 
-/// A virtual machine of the lab, with what the tests do to it and want to know of it.
-struct MovingMachine: Sendable {
-    let lab: Lab
-    let clients: [NodeName: NodeClient]
-    let name: VMName
-    let id: UUID
-    let mac: String
-    let address: (v4: String, v6: String)
-    var memoryMiB = 256
-    var onCrash = CrashPolicy.restart
-    /// The guest that boots unless ``create(image:)`` gets an image.
-    let guest: LabGuestType
-    /// What is special about it.
-    var change: @Sendable (inout VMDefinition) -> Void = { _ in }
+/// A VM of a ``Stage``.
+typealias MovingMachine = LabMachine<Stage>
 
-    /// - Parameter number: 1 to 99; makes its name and its addresses.
-    init(
-        lab: Lab, clients: [NodeName: NodeClient], number: Int, guest: LabGuestType = .minimal, memoryMiB: Int = 256,
-        onCrash: CrashPolicy = .restart
-    ) {
-        self.guest = guest
-        self.lab = lab
-        self.clients = clients
-        name = VMName(unchecked: "web\(number)")
-        id = UUID()
-        mac = "52:54:00:77:01:" + (number < 10 ? "0" : "") + "\(number)"
-        address = LabGuest.addresses(mac: mac) ?? ("", "")
-        self.memoryMiB = memoryMiB
-        self.onCrash = onCrash
-    }
+extension Stage: MachineStage {
+    static let macPrefix = "52:54:00:77:01"
+    static let operationTimeout: Duration? = nil
+}
 
-    var definition: VMDefinition {
-        get throws {
-            var definition = VMDefinition(
-                name: name, id: id, memoryMiB: memoryMiB, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios,
-                disks: [VMDisk(name: "root", byteCount: 64 << 20)],
-                interfaces: [VMInterface(name: "net0", mac: try #require(MACAddress(mac)), bridge: "br0", hasMACFilter: true)],
-                onCrash: onCrash)
-            change(&definition)
-            return definition
-        }
-    }
-
-    func client(_ node: NodeName = Stage.n1) throws -> NodeClient { try #require(clients[node]) }
+extension MovingMachine {
+    /// The addresses that the guest derives from its MAC address.
+    var address: (v4: String, v6: String) { LabGuest.addresses(mac: mac) ?? ("", "") }
 
     /// - Parameter image: A disk image to boot from. Without it, ``guest`` boots directly, unless ``change`` sets the firmware.
     func create(image: String? = nil) async throws {
         var definition = try definition
-        if image == nil, definition.firmware == .bios {
-            definition.firmware = try await guest.directBoot(options: [Stage.journal], tools: lab.tools)
-        }
+        if image == nil, definition.firmware == .bios { definition.firmware = try await directBoot() }
         _ = try await client().createMachine(CreateMachineRequest(definition: definition, image: image ?? Stage.image))
     }
 
@@ -88,20 +53,6 @@ struct MovingMachine: Sendable {
     }
 
     // MARK: Looking
-
-    /// What the node says of it by itself; nil when it neither owns nor receives it, or does not answer.
-    func status(on node: NodeName) async -> VMStatus? {
-        guard let client = clients[node], let all = try? await client.waiting(.seconds(3)).ownMachines() else { return nil }
-        return all.first { $0.machine.name == name }
-    }
-
-    /// Its QEMU processes on a node, alive or stopped by a signal.
-    func processes(on node: NodeName) throws -> [Int32] { try lab.node(node.rawValue).processes(of: id) }
-
-    func folder(on node: NodeName) throws -> String { try lab.node(node.rawValue).folder(of: name) }
-
-    /// Its guest's console on a node.
-    func console(on node: NodeName) throws -> GuestConsole { GuestConsole(try folder(on: node) + "/serial.log") }
 
     /// Whether its guest answers a peer, at its IPv4 address unless told otherwise.
     func answers(at address: String? = nil, within seconds: Double = 0.3) async throws -> Bool {
@@ -140,26 +91,8 @@ struct MovingMachine: Sendable {
 
     /// Waits until it is at rest.
     func settle(within seconds: Double) async throws -> (node: NodeName, epoch: UInt64) {
-        var place: (node: NodeName, epoch: UInt64)?
-        let isSettled = try await eventually(within: seconds, every: 100) {
-            place = try await restingPlace()
-            return place != nil
-        }
-        guard isSettled, let place else { throw MissedDeadline("It does not come to rest: \(await story())") }
-        return place
-    }
-
-    /// What the nodes say of it, for the message of a test that fails.
-    func story() async -> String {
-        var parts: [String] = []
-        for node in Stage.nodes {
-            let status = await status(on: node)
-            let processes = (try? processes(on: node)) ?? []
-            parts.append(
-                "\(node): \(status.map { "\($0.state.rawValue), owner \($0.owner.map { "\($0)" } ?? "-") epoch \($0.epoch) \($0.note ?? "")" } ?? "nothing"), QEMU \(processes)"
-            )
-        }
-        return parts.joined(separator: "; ")
+        if let place = try await waitForValue(within: seconds, every: 100, restingPlace) { return place }
+        throw MissedDeadline("It does not come to rest: \(await story())")
     }
 
     // MARK: Acting
@@ -186,7 +119,7 @@ struct MovingMachine: Sendable {
     ///
     /// A node that the tests before have cut off three times gets no machines until somebody agrees.
     func quiet() async throws {
-        let isQuiet = try await eventually(within: 60, every: 100) {
+        try await requireEventually(within: 60, every: 100, "The nodes do not come to rest.") {
             for node in Stage.nodes {
                 guard let nodes = try? await client(node).nodes(), nodes.allSatisfy({ $0.facts?.disks.isEmpty == false }),
                     let migrations = try? await client(node).ownMigrations(), migrations.allSatisfy({ $0.record != nil }),
@@ -195,7 +128,6 @@ struct MovingMachine: Sendable {
             }
             return true
         }
-        try #require(isQuiet, "The nodes do not come to rest.")
         for node in try await client().nodes() where node.state == .quarantined {
             try await client().call(Endpoints.resumeNode, node.name, body: ResumeNodeRequest(failback: false))
         }
@@ -209,11 +141,10 @@ struct MovingMachine: Sendable {
 
     /// Waits until some of its memory has been sent.
     func waitForMemory(of migration: MigrationStatus) async throws {
-        let isMoving = try await eventually(within: 60, every: 20) {
+        try await requireEventually(within: 60, every: 20, "No memory of \(name) moves.") {
             let now = try await client(migration.source).ownMigrations().first { $0.id == migration.id }
             return (now?.progress.transferredBytes ?? 0) > 4 << 20
         }
-        try #require(isMoving, "No memory of \(name) moves.")
     }
 
     /// Whether a QEMU was started to receive a machine, not to boot it.
@@ -246,43 +177,8 @@ struct MovingMachine: Sendable {
         try await record(of: start(order(to: node, kind)), within: 60)
     }
 
-    /// Waits until a migration is in a phase.
-    func wait(for phase: MigrationPhase, of migration: MigrationStatus, within seconds: Double = 10) async throws {
-        var last: MigrationStatus?
-        let isThere = try await eventually(within: seconds, every: 5) {
-            last = try await client(migration.source).ownMigrations().first { $0.id == migration.id }
-            return last?.progress.phase == phase || last?.record != nil
-        }
-        try #require(isThere && last?.progress.phase == phase, "It is not \(phase): \(String(describing: last))")
-    }
-
-    /// Waits for what the migration's node says at the end.
-    func record(of migration: MigrationStatus, within seconds: Double) async throws -> MigrationRecord {
-        var last: MigrationStatus?
-        let hasEnded = try await eventually(within: seconds) {
-            let all = try? await client(migration.source).waiting(.seconds(3)).ownMigrations()
-            last = all?.first { $0.id == migration.id }
-            return last?.record != nil
-        }
-        guard hasEnded, let record = last?.record else {
-            throw MissedDeadline(
-                "The migration does not end: \(last.map { "\($0.progress)" } ?? "its node does not say"). \(await story())")
-        }
-        return record
-    }
-
     /// Lets the guest switch itself off, as somebody at its console would.
     func powerItselfOff(on node: NodeName) async throws { try await type("poweroff -f", on: node, times: 3) }
-
-    /// Types a line at the guest's console; more than once where it may not listen yet.
-    func type(_ line: String, on node: NodeName, times: Int = 1) async throws {
-        let typing = #"""
-            my $console = IO::Socket::UNIX->new($ARGV[0]) or die "console: $!";
-            for (1..$ARGV[1]) { print $console "\n$ARGV[2]\n"; $console->flush; sleep 1 }
-            """#
-        _ = try await lab.node(node.rawValue).exec(
-            ["perl", "-MIO::Socket::UNIX", "-e", typing, "/run/apus/machines/\(name)/serial.sock", "\(times)", line])
-    }
 
     // MARK: Its disk
 
@@ -294,25 +190,5 @@ struct MovingMachine: Sendable {
             return report.boots >= boots
         }
         return report
-    }
-
-    /// Reads the guest's journal on the SAN at one moment.
-    func journal() async throws -> JournalReport {
-        let status = try await client().machine(name)
-        let extent = try #require(status.machine.extents["root"])
-        let disks = try await client().disks()
-        let lun = try #require(disks.first { $0.id == extent.disk }?.lun)
-        let copy = try lab.scratchFolder() + "/journal"
-        // A guest that writes while it is read would look as if records were missing.
-        let stopped = try Stage.nodes.flatMap { try processes(on: $0) }
-        for process in stopped { kill(process, SIGSTOP) }
-        defer { for process in stopped { kill(process, SIGCONT) } }
-        try await Task.sleep(for: .milliseconds(20))
-        let file = try #require(FileHandle(forReadingAtPath: lab.backingFile(lun: lun)))
-        try file.seek(toOffset: extent.byteOffset + LabGuest.journalOffset)
-        let bytes = try #require(try file.read(upToCount: Int(Stage.journalByteCount)))
-        for process in stopped { kill(process, SIGCONT) }
-        try bytes.write(to: URL(filePath: copy))
-        return try await lab.journalReport(copy, offset: 0, byteCount: Stage.journalByteCount)
     }
 }

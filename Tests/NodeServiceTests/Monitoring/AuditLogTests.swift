@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Logging
+import TestSupport
 import Testing
 
 @testable import NodeMonitoring
@@ -10,10 +11,8 @@ import Testing
 struct AuditLogTests {
     @Test("It rotates, survives a restart with an incomplete line, and finds words")
     func lifecycle() async throws {
-        let directory = FileManager.default.temporaryDirectory.path + "/apus-audit-\(UUID())"
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: directory) }
-        let path = directory + "/audit.log"
+        let directory = try TemporaryPath.directory("audit")
+        let path = directory.path + "/audit.log"
         func makeLog() -> AuditLog {
             AuditLog(path: path, node: NodeName(unchecked: "n1"), fileBytes: 100_000, logger: Logger(label: "test"))
         }

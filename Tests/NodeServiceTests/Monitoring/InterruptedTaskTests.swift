@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 @testable import NodeMonitoring
@@ -27,9 +28,7 @@ struct InterruptedTaskTests {
 
     @Test("A start or stop is done when the log and the VM agree", arguments: DesiredState.allCases, VMRunState.allCases)
     func power(desired: DesiredState, actual: VMRunState) throws {
-        let vm = VirtualMachine(
-            definition: Measured.definition("web"), extents: [:], firmwareVariables: nil,
-            ownershipSlot: OwnershipSlot(disk: DiskID("d"), index: 0))
+        let vm = VirtualMachine.sample(Measured.definition("web"))
         var state = ClusterState()
         state.machines[vm.name] = ClusterMachine(machine: vm, owner: try #require(NodeID(rawValue: 1)), epoch: 1, desired: desired)
         let start = InterruptedTask.verdict(for: task(Endpoints.startMachine.description), in: state, vm: actual)
@@ -45,9 +44,7 @@ struct InterruptedTaskTests {
 
     @Test("A site failover and a volume drain name what remains")
     func remainingWork() throws {
-        let vm = VirtualMachine(
-            definition: Measured.definition("web"), extents: [:], firmwareVariables: nil,
-            ownershipSlot: OwnershipSlot(disk: DiskID("d"), index: 0))
+        let vm = VirtualMachine.sample(Measured.definition("web"))
         var state = ClusterState()
         state.machines[vm.name] = ClusterMachine(machine: vm, owner: try #require(NodeID(rawValue: 1)), epoch: 1, desired: .stopped)
         state.machines[vm.name]?.replication = .init(site: UUID(), role: .replica, generation: 1, settings: .init())

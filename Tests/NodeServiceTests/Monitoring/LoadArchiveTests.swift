@@ -1,5 +1,6 @@
 import Foundation
 import Logging
+import TestSupport
 import Testing
 
 @testable import NodeMonitoring
@@ -10,10 +11,8 @@ struct LoadArchiveTests {
     private let web = UUID()
 
     private func with(_ body: (String) async throws -> Void) async throws {
-        let folder = FileManager.default.temporaryDirectory.appending(path: "load-\(UUID())").path
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await body(folder + "/load")
+        let folder = try TemporaryPath.directory("load")
+        try await body(folder.path + "/load")
     }
     private func archive(_ path: String, places: Int = 4) -> LoadArchive {
         LoadArchive(path: path, placeCount: places, logger: Logger(label: "test"))

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 @testable import NodeMonitoring
@@ -11,9 +12,7 @@ enum Measured {
     static let start = ContinuousClock.now
 
     static func definition(_ name: String, vcpus: Int = 2) -> VMDefinition {
-        VMDefinition(
-            name: VMName(unchecked: name), id: UUID(), memoryMiB: 64, vcpus: vcpus, cpuModel: "Nehalem", machineType: "pc-q35-7.2",
-            firmware: .bios, disks: [], interfaces: [])
+        VMDefinition.sample(name, vcpus: vcpus)
     }
 
     static func sample(

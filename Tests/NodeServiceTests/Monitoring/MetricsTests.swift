@@ -23,9 +23,7 @@ struct MetricsTests {
             Measured.sample(
                 after: 0, busy: 150, idle: 300, [Measured.machine(ticks: 250, [(.receivedBytes, "tap", 7), (.readBytes, "root", 1 << 50)])])
         )
-        let machine = VirtualMachine(
-            definition: Measured.definition("web"), extents: [:], firmwareVariables: nil, ownershipSlot: OwnershipSlot(disk: disk, index: 0)
-        )
+        let machine = VirtualMachine.sample(Measured.definition("web"), on: disk)
         metrics.machines = [VMStatus(machine: machine, state: .ioError, owner: n1, epoch: 1)]
         var entry = ClusterMachine(machine: machine, owner: id, epoch: 1, desired: .running)
         entry.replication = ReplicationState(site: UUID(), role: .primary, generation: 1, settings: ReplicationSettings())

@@ -1,4 +1,5 @@
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import NodeStorage
@@ -13,7 +14,7 @@ struct DiskErrandTests {
         func answer() { state.withLock { $0.isOpen = true } }
         func work(isBroken: Bool = false) async throws {
             state.withLock { $0.begun += 1 }
-            while !state.withLock({ $0.isOpen }) { try await Task.sleep(for: .milliseconds(1)) }
+            try await requireEventually(within: 120, every: 1) { state.withLock { $0.isOpen } }
             if isBroken { throw Broken() }
         }
     }

@@ -42,6 +42,14 @@ final class FakeMonitor: Sendable {
         }
     }
 
+    /// A monitor that greets the client and accepts its capabilities before it runs the script.
+    static func afterNegotiation(_ script: @escaping @Sendable (Peer) throws -> Void) throws -> FakeMonitor {
+        try FakeMonitor { peer, _ in
+            try peer.welcome()
+            try script(peer)
+        }
+    }
+
     deinit {
         shutdown(listener, CInt(SHUT_RDWR))
         unlink(path)

@@ -2,16 +2,17 @@ import CISCSI
 import Foundation
 import ISCSI
 import SCSI
+import TestSupport
 import Testing
 
 /// Goal: the owner of a broken connection finds its commands still in flight. `apus-diskd` relies on that to reset the LUN.
 @Suite("A broken iSCSI connection", .timeLimit(.minutes(1)))
 struct ConnectionLossTests {
     private func serve(_ connection: SessionConnection, until isDone: () -> Bool) async throws {
-        while !isDone() {
-            try await Task.sleep(for: .milliseconds(5))
+        try await requireEventually(within: 60, every: 5) {
             var interest = connection.interest
-            if poll(&interest, 1, 0) > 0 { connection.exchange(interest.revents) }
+            if !isDone(), poll(&interest, 1, 0) > 0 { connection.exchange(interest.revents) }
+            return isDone()
         }
     }
 

@@ -1,6 +1,7 @@
 import Foundation
 import ISCSI
-import Subprocess
+import Processes
+import TestSupport
 import Testing
 
 @Suite("The host's libiscsi")
@@ -10,26 +11,19 @@ struct LibraryTests {
     /// All behind the sense data lies 16 bytes further. Eight, as in libiscsi 1.20 under a program that was built for 1.19, do no harm: the cluster of
     /// two releases (`MixedReleaseTests`) has both.
     @Test("With one that nobody knows, apus-diskd says so and does not start") func foreign() async throws {
-        let library = FileManager.default.temporaryDirectory.path + "/libiscsi-\(UUID()).so"
-        defer { try? FileManager.default.removeItem(atPath: library) }
+        let library = TemporaryPath("libiscsi.so")
         let source = """
             #include <iscsi/iscsi.h>
             #include <iscsi/scsi-lowlevel.h>
             void scsi_set_task_private_ptr(struct scsi_task *task, void *ptr) { *(&task->ptr + 2) = ptr; }
             """
-        let build = try await Subprocess.run(
-            .name("gcc"), arguments: ["-shared", "-fPIC", "-x", "c", "-o", .init(library), "-"], input: .string(source), output: .discarded,
-            error: .string(limit: 1 << 16))
-        try #require(build.terminationStatus.isSuccess, "\(build.standardError)")
+        try await checkProgram(["gcc", "-shared", "-fPIC", "-x", "c", "-o", library.path, "-"], input: source)
 
-        let tests = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-        let program = URL(filePath: tests).deletingLastPathComponent().path + "/apus-diskd"
+        let program = buildDirectory + "/apus-diskd"
         let words = "--folder /nonexistent --portal p --target t --initiator i --identity d --machine-user 1 --machine-ids 100000-200000"
             .split(separator: " ")
-        let run = try await Subprocess.run(
-            .name("env"), arguments: Arguments(["LD_PRELOAD=\(library)", program] + words.map(String.init)), output: .discarded,
-            error: .string(limit: 1 << 16))
-        #expect(!run.terminationStatus.isSuccess)
-        #expect(run.standardError.contains("The version of libiscsi on this host is not supported"))
+        let run = try await runProgram(["env", "LD_PRELOAD=\(library)", program] + words.map(String.init))
+        #expect(!run.isSuccess)
+        #expect(run.errors.contains("The version of libiscsi on this host is not supported"))
     }
 }

@@ -1,4 +1,5 @@
 import ISCSI
+import TestSupport
 import Testing
 
 @Suite("Closing another iSCSI session", .timeLimit(.minutes(1)))
@@ -18,7 +19,7 @@ struct ReinstatementTests {
             for (index, identity) in identities.enumerated() {
                 #expect(sessions[index].loss == nil)
                 try await ISCSISession.closeSession(to: target, identity: identity)
-                while sessions[index].loss == nil { try await Task.sleep(for: .milliseconds(10)) }
+                try await requireEventually(within: 120, every: 10) { sessions[index].loss != nil }
             }
         }
     }

@@ -3,6 +3,7 @@ import Foundation
 import ISCSI
 import SCSI
 import SharedDisks
+import TestSupport
 import Testing
 
 /// Real tgt: what a session promises about answers, limits and its own death.
@@ -153,10 +154,9 @@ struct SessionTests {
             } else {
                 Issue.record("\(String(describing: error))")
             }
-            let clock = ContinuousClock()
-            let began = clock.now
-            while session.loss == nil, clock.now - began < .seconds(10) { try await Task.sleep(for: .milliseconds(50)) }
-            #expect(session.loss?.contains("has not responded") == true)
+            try await expectEventually(within: 10, every: 50, "\(session.loss ?? "no loss")") {
+                session.loss?.contains("has not responded") == true
+            }
             let later = await #expect(throws: SCSITransportError.self) {
                 try await session.execute(.testUnitReady, on: disk.lun, within: .seconds(1))
             }
@@ -173,10 +173,7 @@ struct SessionTests {
         try await TestSAN.with([.init(serial: "A")]) { san in
             let session = try await ISCSISession.open(san.target())
             try await san.administer("--mode", "target", "--op", "delete", "--force", "--tid", "1")
-            let clock = ContinuousClock()
-            let began = clock.now
-            while session.loss == nil, clock.now - began < .seconds(10) { try await Task.sleep(for: .milliseconds(20)) }
-            #expect(session.loss != nil)
+            try await expectEventually(within: 10, every: 20, "\(session.loss ?? "no loss")") { session.loss != nil }
         }
     }
 
@@ -187,10 +184,7 @@ struct SessionTests {
             let first = try await ISCSISession.open(san.target(), identity: identity)
             let other = try await ISCSISession.open(san.target())
             let second = try await ISCSISession.open(san.target(), identity: identity)
-            let clock = ContinuousClock()
-            let began = clock.now
-            while first.loss == nil, clock.now - began < .seconds(10) { try await Task.sleep(for: .milliseconds(20)) }
-            #expect(first.loss != nil)
+            try await expectEventually(within: 10, every: 20, "\(first.loss ?? "no loss")") { first.loss != nil }
             #expect(try await SharedDisk.attach(lunOne, of: other).byteCount == 64 << 20)
             #expect(try await SharedDisk.attach(lunOne, of: second).byteCount == 64 << 20)
             await other.close()
@@ -264,10 +258,9 @@ struct SessionTests {
 
 /// A link that came back needs a moment until the neighbour answers again.
 func reopened(_ session: ISCSISession) async throws -> ISCSISession {
-    for _ in 0..<20 {
-        do { return try await session.reopen(within: .seconds(2)) } catch ISCSIError.loginFailed, ISCSIError.noAnswer {
-            try await Task.sleep(for: .milliseconds(250))
-        }
+    let reopened = try await waitForValue(within: 45, every: 250) { () -> ISCSISession? in
+        do { return try await session.reopen(within: .seconds(2)) } catch ISCSIError.loginFailed, ISCSIError.noAnswer { return nil }
     }
+    if let reopened { return reopened }
     return try await session.reopen()
 }

@@ -1,5 +1,6 @@
 import SCSI
 import Synchronization
+import TestSupport
 
 /// A logical unit with reservations in memory, which holds writes back on command.
 ///
@@ -19,10 +20,9 @@ final class ReservedUnit: Sendable {
         var holder: UInt64
     }
     fileprivate struct State {
-        var keys: [String: UInt64] = [:]
+        var model = ReservationModel<String, UInt64>()
         /// Initiators, with their port, that may write; see ``ReservedUnit/Nexus/name``.
         var writers: Set<Substring> = []
-        var holder: String?
         var generation: UInt32 = 0
         var held: [Write] = []
         var landed: [String] = []
@@ -54,10 +54,8 @@ final class ReservedUnit: Sendable {
         /// - Returns: False when the reservation forbids it.
         func beginWrite() -> Bool {
             unit.state.withLock { state in
-                guard state.holder == nil || state.holder == name || state.writers.contains(ReservedUnit.State.writer(name)) else {
-                    return false
-                }
-                state.held.append(Write(nexus: name, holder: state.holder.flatMap { state.keys[$0] } ?? 0))
+                guard state.model.holder ?? name == name || state.writers.contains(State.writer(name)) else { return false }
+                state.held.append(Write(nexus: name, holder: state.model.holderKey ?? 0))
                 return true
             }
         }
@@ -91,25 +89,17 @@ extension ReservedUnit.State {
         }
         let reader = ByteReader(list, subject: "parameters")
         let (own, other) = ((try? reader.integer(at: 0, as: UInt64.self)) ?? 0, (try? reader.integer(at: 8, as: UInt64.self)) ?? 0)
-        guard action == 6 || keys[nexus, default: 0] == own else { return SCSIReply(status: .reservationConflict) }
+        guard action == 6 || model.key(of: nexus) ?? 0 == own else { return SCSIReply(status: .reservationConflict) }
         switch action {
         case 0, 6:
-            if other == 0 {
-                remove(nexus)
-                if holder == nexus { holder = nil }
-            } else {
-                if keys[nexus] == nil { writers.insert(Self.writer(nexus)) }
-                keys[nexus] = other
-            }
+            if other == 0 { writers.remove(Self.writer(nexus)) } else if model.key(of: nexus) == nil { writers.insert(Self.writer(nexus)) }
+            model.register(nexus, other == 0 ? nil : other)
             generation += 1
-        case 1:
-            guard holder == nil || holder == nexus else { return SCSIReply(status: .reservationConflict) }
-            holder = nexus
+        case 1: guard model.reserve(nexus) else { return SCSIReply(status: .reservationConflict) }
         case 4, 5:
-            let victims = keys.filter { $0.value == other && $0.key != nexus }.map(\.key)
-            guard !victims.isEmpty else { return SCSIReply(status: .reservationConflict) }
-            for victim in victims { remove(victim) }
-            if let holder, victims.contains(holder) { self.holder = nexus }
+            let victims = model.registrations.filter { $0.key == other && $0.session != nexus }
+            guard !victims.isEmpty, model.preempt(nexus, victim: other) else { return SCSIReply(status: .reservationConflict) }
+            writers.subtract(victims.map { Self.writer($0.session) })
             if action == 5 { held.removeAll { $0.holder == other } }
             generation += 1
             if case .lostPreempts? = fault {
@@ -120,21 +110,17 @@ extension ReservedUnit.State {
         return SCSIReply(status: .good)
     }
 
-    private mutating func remove(_ nexus: String) {
-        keys[nexus] = nil
-        writers.remove(Self.writer(nexus))
-    }
     fileprivate static func writer(_ nexus: String) -> Substring { nexus.prefix { $0 != "/" } }
 
     private var listOfKeys: [UInt8] {
         var data = [UInt8](bigEndian: generation)
-        data.append(bigEndian: UInt32(keys.count * 8))
-        for key in keys.values.sorted() { data.append(bigEndian: key) }
+        data.append(bigEndian: UInt32(model.keys.count * 8))
+        for key in model.keys.sorted() { data.append(bigEndian: key) }
         return data
     }
     private var reservation: [UInt8] {
         var data = [UInt8](bigEndian: generation)
-        guard let key = holder.flatMap({ keys[$0] }) else { return data + [0, 0, 0, 0] }
+        guard let key = model.holderKey else { return data + [0, 0, 0, 0] }
         data.append(bigEndian: UInt32(16))
         data.append(bigEndian: key)
         return data + [0, 0, 0, 0, 0, ReservationType.writeExclusiveRegistrantsOnly.rawValue, 0, 0]

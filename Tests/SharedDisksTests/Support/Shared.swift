@@ -11,10 +11,3 @@ final class Armed: Sendable {
         }
     }
 }
-
-/// Progress as it was reported.
-final class Steps: Sendable {
-    private let values = Mutex<[UInt64]>([])
-    func add(_ done: UInt64, _ total: UInt64) { values.withLock { $0.append(done) } }
-    var last: UInt64? { values.withLock { $0.last } }
-}

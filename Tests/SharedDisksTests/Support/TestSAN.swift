@@ -2,8 +2,8 @@ import Foundation
 import ISCSI
 import SCSI
 import SharedDisks
-import Subprocess
 import Synchronization
+import TestSupport
 import Testing
 
 /// A real iSCSI target in a network namespace of its own: tgtd with CHAP and an access list, its files, and a link that can be cut.
@@ -59,14 +59,11 @@ final class TestSAN: Sendable {
     static func with<Value>(_ disks: [Disk], pingSeconds: Int = 5, body: (TestSAN) async throws -> Value) async throws -> Value {
         try await removeLeftovers()
         let san = TestSAN(pingSeconds: pingSeconds)
-        do {
+        return try await withCleanup {
             try await san.start(disks)
-            let value = try await body(san)
+            return try await body(san)
+        } cleanup: {
             try await san.stop()
-            return value
-        } catch {
-            try await san.stop()
-            throw error
         }
     }
 
@@ -121,7 +118,7 @@ final class TestSAN: Sendable {
         if let pid = daemon.withLock({ $0.take() }) {
             kill(pid, SIGKILL)
             // The address is free again when the process is gone.
-            for _ in 0..<250 where kill(pid, 0) == 0 { try await Task.sleep(for: .milliseconds(20)) }
+            _ = try await eventually(within: 10, every: 20) { kill(pid, 0) != 0 }
         }
         for end in ["", ".lock"] { try? FileManager.default.removeItem(atPath: "/var/run/tgtd/socket.\(control)\(end)") }
         try await serve(disks.withLock { $0 })
@@ -168,10 +165,7 @@ final class TestSAN: Sendable {
     }
 
     private func waitForDaemon() async throws {
-        for _ in 0..<250 {
-            if (try? await administer("--mode", "sys", "--op", "show")) != nil { return }
-            try await Task.sleep(for: .milliseconds(20))
-        }
+        if try await eventually(within: 30, every: 20, { (try? await administer("--mode", "sys", "--op", "show")) != nil }) { return }
         let log = (try? String(contentsOfFile: directory + "/tgtd.log", encoding: .utf8)) ?? ""
         throw Failure(description: "tgtd did not come up: \(log.suffix(500))")
     }
@@ -220,14 +214,6 @@ final class TestSAN: Sendable {
     @discardableResult
     static func run(_ arguments: String...) async throws -> String { try await run(arguments) }
 
-    /// - Throws: ``Failure`` with what the command wrote when it exits with anything but 0.
-    static func run(_ arguments: [String]) async throws -> String {
-        let result = try await Subprocess.run(
-            .name("env"), arguments: Arguments(["timeout", "20"] + arguments), output: .string(limit: 1 << 20),
-            error: .string(limit: 1 << 16))
-        guard case .exited(0) = result.terminationStatus else {
-            throw Failure(description: "\(arguments.joined(separator: " ")): \(result.standardError) \(result.standardOutput)")
-        }
-        return result.standardOutput
-    }
+    /// - Throws: ``Unexpected`` with what the command wrote when it exits with anything but 0.
+    static func run(_ arguments: [String]) async throws -> String { try await checkProgram(arguments, seconds: 20) }
 }

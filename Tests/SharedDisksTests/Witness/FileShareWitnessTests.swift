@@ -1,5 +1,6 @@
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 @testable import SharedDisks
@@ -7,10 +8,8 @@ import Testing
 @Suite("A witness on a file share", .timeLimit(.minutes(1)))
 struct FileShareWitnessTests {
     private func inFolder(_ body: (String) async throws -> Void) async throws {
-        let path = NSTemporaryDirectory() + "share-\(UUID())"
-        try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: path) }
-        try await body(path)
+        let path = try TemporaryPath.directory("share")
+        try await body(path.path)
     }
 
     @Test("Content, heartbeats, damage and refusals as on a disk")

@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import SCSI
+import TestSupport
 import Testing
 
 @testable import SharedDisks
@@ -62,17 +63,15 @@ struct WitnessSealTests {
 
     @Test("On a share an old file does not pass for one of a newer term")
     func renamed() async throws {
-        let folder = NSTemporaryDirectory() + "apus-seal-\(UUID().uuidString)"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        let share = try await FileShareWitness.initialize(folder, cluster: WitnessVolumeTests.cluster, clusterName: "lab")
+        let folder = try TemporaryPath.directory("seal")
+        let share = try await FileShareWitness.initialize(folder.path, cluster: WitnessVolumeTests.cluster, clusterName: "lab")
         try await share.write(Self.content(1), seal: Self.ours)
         #expect(try await share.readNewest().opened(with: Self.ours) == Self.content(1).payload)
-        let files = try FileManager.default.contentsOfDirectory(atPath: folder).filter { $0.hasPrefix("configuration") }
+        let files = try FileManager.default.contentsOfDirectory(atPath: folder.path).filter { $0.hasPrefix("configuration") }
         for file in files {
-            #expect(!Self.holdsSecret([UInt8](try Data(contentsOf: URL(filePath: folder + "/" + file)))))
+            #expect(!Self.holdsSecret([UInt8](try Data(contentsOf: URL(filePath: folder.path + "/" + file)))))
             let slot = file.suffix(2)
-            try FileManager.default.copyItem(atPath: folder + "/" + file, toPath: folder + "/configuration-9" + slot)
+            try FileManager.default.copyItem(atPath: folder.path + "/" + file, toPath: folder.path + "/configuration-9" + slot)
         }
         let reading = try await share.readNewest()
         #expect(reading.isSealed)

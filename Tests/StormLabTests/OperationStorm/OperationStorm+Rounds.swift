@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Lab
 import LabTesting
@@ -69,10 +70,7 @@ extension OperationStorm {
                 try await inject(fault, StormCall(self, id: "\(round)f", vm: vm, image: oldImage, node: node, seed: generator.next()))
             }
             // A command that waits for another one gives up after 15 s. A slow copy tests nothing new after that.
-            let end = ContinuousClock.now + .seconds(18)
-            while ContinuousClock.now < end, calls.values.contains(where: { !$0.hasEnded }) {
-                try await Task.sleep(for: .milliseconds(200))
-            }
+            await poll(within: .seconds(18), every: .milliseconds(200)) { calls.values.allSatisfy(\.hasEnded) }
             try await lab.throttleStorage(of: slowNode, reads: nil, writes: nil)
             for try await _ in group {}
         }
@@ -101,8 +99,9 @@ extension OperationStorm {
         }
         let target = try await sentBytes() + mebibytes << 20
         // A backup only reads.
-        let end = ContinuousClock.now + .seconds(4 + mebibytes / 3)
-        while !call.hasEnded, ContinuousClock.now < end, try await sentBytes() < target { try await Task.sleep(for: .milliseconds(300)) }
+        try await poll(within: .seconds(4 + mebibytes / 3), every: .milliseconds(300)) {
+            call.hasEnded ? true : try await sentBytes() >= target
+        }
     }
 
     /// Draws two operations and returns the one that has run less often, because some are rarely applicable.

@@ -44,16 +44,16 @@ extension OperationStorm {
     /// Waits until `problems` returns none.
     func wait(for goal: String, problems: () async throws -> [String]) async throws {
         let start = ContinuousClock.now
-        var reported: [String] = []
-        while case let found = try await problems(), !found.isEmpty {
-            let elapsed = ContinuousClock.now - start
-            guard elapsed < .seconds(200) else { throw Unexpected("Waited 200 s for \(goal): \(found.joined(separator: "; "))") }
-            if elapsed > .seconds(10), found != reported {
+        var (found, reported): ([String], [String]) = ([], [])
+        let isReached = try await eventually(within: 200, every: 700) {
+            found = try await problems()
+            if start.duration(to: .now) > .seconds(10), !found.isEmpty, found != reported {
                 log("Waiting for \(goal): \(found.joined(separator: "; "))")
                 reported = found
             }
-            try await Task.sleep(for: .milliseconds(700))
+            return found.isEmpty
         }
+        guard isReached else { throw Unexpected("Waited 200 s for \(goal): \(found.joined(separator: "; "))") }
     }
 
     /// In the repaired cluster, every running VM must be reported as able to fail over.

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import Lab
 import LabTesting
@@ -86,9 +87,8 @@ final class OperationStorm {
     }
 
     private func observeGuests() async throws {
-        while true {
+        for await _ in ticks(every: .milliseconds(200), startsNow: true) {
             for vm in vms { try vm.observe() }
-            try await Task.sleep(for: .milliseconds(200))
         }
     }
 

@@ -15,15 +15,13 @@ struct OperationStormTests {
     func storm() async throws {
         let settings = try await StormSettings(ProcessInfo.processInfo.environment)
         print("    To repeat: make operation-storm SEED=\(settings.seed) MINUTES=\(settings.minutes) STORAGE=\(settings.storage)")
-        let directory = "/tmp/apus-storm-\(UUID().uuidString.prefix(8))"
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let directory = try TemporaryPath.directory("storm", in: "/tmp")
         try await TwoSites.run(hq: settings.storage.usualNodeCount, dr: 1, storage: settings.storage) { sites in
             guard settings.includes("warm-import") else {
-                return try await OperationStorm(sites, settings: settings, directory: directory).run()
+                return try await OperationStorm(sites, settings: settings, directory: directory.path).run()
             }
             try await LabSourceHost.with(in: sites.hq.lab) { host in
-                try await OperationStorm(sites, settings: settings, directory: directory, sourceHost: host).run()
+                try await OperationStorm(sites, settings: settings, directory: directory.path, sourceHost: host).run()
             }
         }
     }

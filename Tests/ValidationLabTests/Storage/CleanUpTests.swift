@@ -47,11 +47,10 @@ extension ValidationLab {
                 }
             }
             try await stage.restartService(node)
-            let isClean = try await eventually(within: 120, every: 200) {
+            try await expectEventually(within: 120, every: 200, "Traces after two minutes: \(stage.traces())") {
                 let isEmpty = try [2, 3].allSatisfy { try stage.scratch($0).allSatisfy { $0 == 0 } }
                 return isEmpty && stage.traces().isEmpty
             }
-            #expect(isClean, "Traces after two minutes: \(stage.traces())")
             // The other node's run must be over before the next test begins one.
             if node != ValidationStage.n1 { for try await _ in try await client.follow(Endpoints.followValidation, first.id) {} }
             try await expectClean(stage)
@@ -81,12 +80,11 @@ extension ValidationLab {
             #expect(hasEnded)
             #expect(process.terminationStatus == 2)
             // The node was told before the command left: it ends the run, and keeps its report.
-            let isKept = try await eventually(within: 60) {
+            try await expectEventually(within: 60, "the run goes on although whoever asked for it left") {
                 try await stage.client(of: ValidationStage.n1).call(Endpoints.keptReports).contains {
                     !before.contains($0.id) && $0.verdict == .cancelled
                 }
             }
-            #expect(isKept, "the run goes on although whoever asked for it left")
             try await expectClean(stage)
         }
 

@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import Lab
+import LabTesting
 import Testing
 import Validation
 
@@ -10,10 +11,7 @@ extension ValidationLab {
         func full() async throws {
             let stage = try ValidationStage.get()
             let node = try stage.node(ValidationStage.n2)
-            func inside(_ script: String) async throws {
-                let result = try await node.exec(["sh", "-euc", script])
-                try #require(result.isSuccess, "\(script): \(result)")
-            }
+            func inside(_ script: String) async throws { try await node.check(["sh", "-euc", script]) }
             try await stage.breaking {
                 // The same files, on a file system that has room for little more.
                 try await inside(

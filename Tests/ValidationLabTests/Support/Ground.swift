@@ -53,19 +53,14 @@ struct Ground {
     /// No key, no trace in a state folder, no byte of the scratch areas that is not as it was.
     func expectClean(within seconds: Double) async throws {
         let isClean = try await eventually(within: seconds, every: 250) {
-            guard try files.allSatisfy({ try scratch($0) == Self.pattern }), traces().isEmpty else { return false }
+            guard try files.allSatisfy({ try scratch($0) == Self.pattern }), stage.traces().isEmpty else { return false }
             // A service that has just started may not answer yet.
             return (try? await keys(on: ValidationStage.n1))?.isEmpty == true
         }
         guard !isClean else { return }
         let changed = try files.filter { try scratch($0) != Self.pattern }
-        Issue.record("Left behind: keys \(try await keys(on: ValidationStage.n1)), traces \(traces()), changed scratch areas \(changed)")
-    }
-
-    private func traces() -> [String] {
-        stage.lab.nodes.flatMap { node in
-            ((try? FileManager.default.contentsOfDirectory(atPath: node.stateFolder + "/validation")) ?? []).map { "\(node.name)/\($0)" }
-        }
+        Issue.record(
+            "Left behind: keys \(try await keys(on: ValidationStage.n1)), traces \(stage.traces()), changed scratch areas \(changed)")
     }
 
     // MARK: Seats

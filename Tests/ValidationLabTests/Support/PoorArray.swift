@@ -28,17 +28,7 @@ final class PoorArray: Sendable {
     /// Lets every node find the SAN somewhere else, and waits until it does.
     private func turn(from old: String, to new: String) async throws {
         for node in stage.lab.nodes {
-            let file = node.configurationFolder + "/node.yaml"
-            let text = try String(contentsOfFile: file, encoding: .utf8)
-            try text.replacingOccurrences(of: old, with: new).write(toFile: file, atomically: false, encoding: .utf8)
-            let before = node.member.processes(named: "apusd")
-            node.signal(SIGTERM, processesNamed: "apusd")
-            try #require(
-                try await eventually(within: 60) {
-                    let now = node.member.processes(named: "apusd")
-                    return !now.isEmpty && Set(now).isDisjoint(with: before)
-                })
-            try await node.waitForService(seconds: 90)
+            try await node.reconfigure { $0.replacing(old, with: new) }
             let client = try stage.client(of: node.name)
             try #require(try await eventually(within: 60) { (try? await client.disks())?.isEmpty == false }, "\(node.name) sees no disk")
         }

@@ -9,10 +9,7 @@ import Validation
 
 extension LabMember {
     /// Runs shell commands, which must all succeed.
-    func script(_ text: String) async throws {
-        let result = try await exec(["sh", "-euc", text])
-        try #require(result.isSuccess, "\(text)\n\(result.errors)")
-    }
+    func script(_ text: String) async throws { try await check(["sh", "-euc", text]) }
 }
 
 extension LabNode {
@@ -54,7 +51,7 @@ extension ValidationStage {
         let text = script.replacing("$ORIGINAL", with: original)
         try await breaking {
             // The original is mounted elsewhere first, because the stand-in hides it.
-            let result = try await node.exec([
+            try await node.check([
                 "sh", "-euc",
                 """
                 mkdir -p "$1"; touch "$2"
@@ -63,7 +60,6 @@ extension ValidationStage {
                 mount --bind "$1/stand-in" "$3"
                 """, "sh", folder, original, program, text,
             ])
-            try #require(result.isSuccess, "\(result.errors)")
             try await restart(node)
         } mending: {
             // Whatever of it was done: a mount that is not there is no error.
@@ -76,16 +72,7 @@ extension ValidationStage {
     }
 
     /// Ends a node's service; the lab starts it again.
-    func restart(_ node: LabNode) async throws {
-        let before = Set(node.member.processes(named: "apusd"))
-        node.signal(SIGKILL, processesNamed: "apusd")
-        let isAnother = try await eventually(within: 60) {
-            let now = Set(node.member.processes(named: "apusd"))
-            return !now.isEmpty && now.isDisjoint(with: before)
-        }
-        #expect(isAnother, "apusd of \(node.name) did not come back")
-        try await node.waitForService(seconds: 60)
-    }
+    func restart(_ node: LabNode) async throws { try await node.restartService(with: SIGKILL, seconds: 60) }
 
     /// What the probes of a node hold open in its network: ports that listen, and packet sockets.
     func openSockets(of name: NodeName) throws -> Set<String> {

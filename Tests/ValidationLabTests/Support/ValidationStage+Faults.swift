@@ -9,10 +9,7 @@ import Testing
 extension ValidationStage {
     func tgtadm(_ words: String...) async throws { try await inSAN(["tgtadm", "--lld", "iscsi"] + words) }
 
-    func inSAN(_ words: [String]) async throws {
-        let result = try await lab.san.exec(words)
-        try #require(result.isSuccess, "\(words): \(result)")
-    }
+    func inSAN(_ words: [String]) async throws { try await lab.san.check(words) }
 
     private func parameters(_ lun: Int, serial: String) -> String {
         "vendor_id=APUS,product_id=\(lab.description.disks[lun - 1].product),product_rev=0001,scsi_id=\(serial),scsi_sn=\(serial)"
@@ -83,11 +80,10 @@ extension ValidationStage {
         let node = try node(name)
         try #require(node.signal(SIGKILL, processesNamed: "apusd") == 1, "apusd does not run once on \(name)")
         // The socket of the one that died is there until the next one has made its own.
-        let isBack = try await eventually(within: 60, every: 100) {
+        try await requireEventually(within: 60, every: 100, "apusd on \(name) does not list disks a minute after it was killed") {
             guard let disks = try? await self.client(of: name).waiting(.seconds(3)).disks() else { return false }
             return !disks.isEmpty
         }
-        try #require(isBack, "apusd on \(name) does not list disks a minute after it was killed")
     }
 
     /// A LUN of which every read and write takes so long, while the body runs.

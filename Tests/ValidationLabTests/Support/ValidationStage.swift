@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
+import LabTesting
 import NodeClient
 import Testing
 import Validation
@@ -9,36 +10,24 @@ import Validation
 /// The lab of this target: two nodes of no cluster, a SAN with three empty disks.
 ///
 /// A test breaks one thing, validates, expects the finding and mends the thing, also when it fails: see ``ValidationStage/breaking(_:mending:_:)``.
-final class ValidationStage: Sendable {
+final class ValidationStage: LabStage {
     @TaskLocal static var current: ValidationStage?
-
-    static let n1 = NodeName(unchecked: "n1")
-    static let n2 = NodeName(unchecked: "n2")
 
     let lab: Lab
     /// A run asks the nodes for at most some minutes; a slow machine has several times as long.
     private let patience = Duration.seconds(300)
-    private let clients: [NodeName: NodeClient]
+    private let clients: LabClients
 
     static func get() throws -> ValidationStage { try #require(current, "This test runs without its lab.") }
 
-    static func build(prefix: String) async throws -> ValidationStage {
-        let description = try LabDescription(prefix: prefix, nodeCount: 2, owner: getpid())
-        let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
-        return ValidationStage(lab)
-    }
-
-    private init(_ lab: Lab) {
+    init(_ lab: Lab) {
         self.lab = lab
-        var clients: [NodeName: NodeClient] = [:]
-        for node in lab.nodes { clients[node.name] = NodeClient(socketPath: node.apiSocket).waiting(.seconds(60)) }
-        self.clients = clients
+        clients = LabClients(lab, timeout: .seconds(60))
     }
 
-    func close() async { for client in clients.values { await client.close() } }
+    func close() async { await clients.close() }
 
-    func client(of node: NodeName) throws -> NodeClient { try #require(clients[node]) }
-    func node(_ name: NodeName) throws -> LabNode { try lab.node(name.rawValue) }
+    func client(of node: NodeName) throws -> NodeClient { try clients.client(of: node) }
     func disk(_ lun: Int) async throws -> DiskID { try await lab.diskID(lun: lun) }
 
     /// Validates both nodes, asked at n1, to the end.
@@ -72,14 +61,11 @@ final class ValidationStage: Sendable {
     func breaking<Result>(
         _ break: () async throws -> Void, mending mend: () async throws -> Void, _ body: () async throws -> Result
     ) async throws -> Result {
-        do {
+        try await withCleanup {
             try await `break`()
-            let result = try await body()
+            return try await body()
+        } cleanup: {
             try await mend()
-            return result
-        } catch {
-            try await mend()
-            throw error
         }
     }
 }

@@ -6,9 +6,8 @@ import Testing
 /// Builds one lab of two nodes that belong to no cluster for the whole target, and takes it down whatever happened.
 struct ValidationTrait: SuiteTrait, TestScoping {
     func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
-        let prefix = labPrefix.own
-        try await TestLab.run(prefix: prefix) {
-            let stage = try await ValidationStage.build(prefix: prefix)
+        try await TestLab.run(prefix: labPrefix.own, nodes: 2) { lab in
+            let stage = ValidationStage(lab)
             try await ValidationStage.$current.withValue(stage) { try await function() }
             await stage.close()
         }

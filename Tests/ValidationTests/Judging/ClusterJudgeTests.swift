@@ -1,5 +1,6 @@
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 import Validation
 
@@ -15,9 +16,8 @@ import Validation
 
     private static var machine: VirtualMachine {
         VirtualMachine(
-            definition: VMDefinition(
-                name: VMName(unchecked: "web1"), id: UUID(uuidString: "11111111-0000-4000-8000-000000000000") ?? UUID(), memoryMiB: 2_048,
-                vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .bios, disks: [], interfaces: []),
+            definition: VMDefinition.sample(
+                "web1", id: UUID(uuidString: "11111111-0000-4000-8000-000000000000") ?? UUID(), memoryMiB: 2_048),
             extents: ["system": Extent(disk: disk, byteOffset: 1 << 20, byteCount: 1 << 20)], firmwareVariables: nil,
             ownershipSlot: OwnershipSlot(disk: disk, index: 0))
     }
@@ -89,11 +89,10 @@ import Validation
             state.nodes[id] = ClusterNode(
                 id: id, name: host.node, addresses: .init(rings: [], migration: ""), presence: .up, joinedAt: now,
                 certificate: member().nodes[0].certificate)
-            nodes[id] = NodeFacts(
-                node: host.node, apusVersion: "", qemuVersion: "", acceleration: .kvm, accelerationEvidence: "",
-                machineTypes: host.hypervisor.machineTypes, cpuModels: host.hypervisor.cpuModels, memoryTotalMiB: 16_384,
-                memoryAvailableMiB: Int((host.hardware.memory.availableBytes ?? 0) >> 20), bridges: host.network.bridges.map(\.name),
-                disks: [disk], machinesRunning: 0, acceptsPostCopy: false)
+            nodes[id] = NodeFacts.sample(
+                host.node, machineTypes: host.hypervisor.machineTypes, cpuModels: host.hypervisor.cpuModels, totalMiB: 16_384,
+                freeMiB: Int((host.hardware.memory.availableBytes ?? 0) >> 20), bridges: host.network.bridges.map(\.name), disks: [disk],
+                acceptsPostCopy: false)
             nodes[id]?.condition = condition
         }
         state.witness.witness = .disk(id: DiskID("naa.1"))

@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import SCSI
+import TestSupport
 
 @testable import NodeValidation
 
@@ -9,14 +10,12 @@ struct ModelDisk {
     enum Fault: CaseIterable {
         case ignoresReservations, takesOneKey, keepsVictim, keepsCleared, reservesForAll, forgetsHolder, hidesHolder, isSlow, fails
     }
-    private struct Registration: Hashable {
+    private struct Session: Equatable {
         var party: ReservationParty
-        var session: Int
-        var key: ReservationKey
+        var number: Int
     }
     var fault: Fault?
-    private var registrations: [Registration] = []
-    private var holder: ReservationKey?
+    private var model = ReservationModel<Session, ReservationKey>()
     private var sessions: [ReservationParty: Int] = [:]
 
     init(_ fault: Fault? = nil) { self.fault = fault }
@@ -41,8 +40,8 @@ struct ModelDisk {
     }
 
     mutating func perform(_ act: ReservationAct, _ party: ReservationParty) -> ReservationAnswer {
-        let session = sessions[party, default: 0]
-        let isRegistered = registrations.contains { $0.party == party && $0.session == session }
+        let session = Session(party: party, number: sessions[party, default: 0])
+        let isRegistered = model.key(of: session) != nil
         let milliseconds = fault == .isSlow ? 2_000.0 : 1
         func answer(_ isDone: Bool) -> ReservationAnswer {
             isDone
@@ -53,32 +52,30 @@ struct ModelDisk {
         switch act {
         case .look:
             return ReservationAnswer(
-                milliseconds: milliseconds, keys: registrations.map(\.key).sorted(), holder: fault == .hidesHolder ? nil : holder)
+                milliseconds: milliseconds, keys: model.keys.sorted(), holder: fault == .hidesHolder ? nil : model.holderKey)
         case .register:
-            if fault == .takesOneKey, !registrations.isEmpty, !isRegistered { return answer(false) }
-            registrations.removeAll { $0.party == party && $0.session == session }
-            registrations.append(Registration(party: party, session: session, key: party.key))
+            if fault == .takesOneKey, !model.keys.isEmpty, !isRegistered { return answer(false) }
+            model.register(session, party.key)
         case .unregister:
             guard isRegistered else { return answer(false) }
-            registrations.removeAll { $0.party == party && $0.session == session }
-            if holder == party.key { holder = nil }
+            model.register(session, nil)
         case .reserve:
-            guard isRegistered, holder == nil || holder == party.key || fault == .reservesForAll else { return answer(false) }
-            holder = party.key
-        case .release: if holder == party.key { holder = nil }
+            if fault == .reservesForAll, isRegistered { model.holder = nil }
+            return answer(model.reserve(session))
+        case .release: _ = model.release(session)
         case .clear:
             guard isRegistered else { return answer(false) }
-            if fault != .keepsCleared { registrations = [] }
-            holder = nil
+            if fault == .keepsCleared { model.holder = nil } else { model = ReservationModel() }
         case .preempt(let victim), .fence(let victim):
-            guard isRegistered, registrations.contains(where: { $0.key == victim }) else { return answer(false) }
-            if fault != .keepsVictim { registrations.removeAll { $0.key == victim } }
-            if holder == victim { holder = fault == .forgetsHolder ? nil : party.key }
+            let before = model
+            guard model.preempt(session, victim: victim) else { return answer(false) }
+            if fault == .keepsVictim { for kept in before.registrations { model.register(kept.session, kept.key) } }
+            if fault == .forgetsHolder, before.holderKey == victim { model.holder = nil }
             var done = answer(true)
             if case .fence = act { done.barrier = .reset }
             return done
-        case .write: return answer(holder == nil || isRegistered || fault == .ignoresReservations)
-        case .drop: sessions[party] = session + 1
+        case .write: return answer(model.permitsWrites(from: session) || fault == .ignoresReservations)
+        case .drop: sessions[party] = session.number + 1
         default: break
         }
         return answer(true)
