@@ -124,11 +124,7 @@ struct DefinitionFormTests {
         #expect(definition.interfaces.map(\.hasMACFilter) == [true, nil] && definition.interfaces.map(\.isFiltered) == [true, false])
         #expect(definition.interfaces[0].senders == "its own MAC address and only 192.0.2.10, 2001:db8::10, 198.51.100.0/24")
         #expect(definition.level == 7)
-        var changed = definition
-        for (key, value) in [("addresses.lan", "any"), ("macFilter.lan", "no"), ("addresses.nested", "192.0.2.11"), ("network.new", "br1")]
-        {
-            changed = try #require(try VMDefinitionFile.change(changed, key, to: value))
-        }
+        let changed = try definition.setting("addresses.lan=any macFilter.lan=no addresses.nested=192.0.2.11 network.new=br1")
         #expect(changed.interfaces.map(\.hasMACFilter) == [nil, nil, true])
         #expect(changed.interfaces.map { $0.addresses?.map(\.description) } == [nil, ["192.0.2.11"], nil])
         #expect(changed.copy(named: try VMName("b")).interfaces.allSatisfy { $0.addresses == nil })

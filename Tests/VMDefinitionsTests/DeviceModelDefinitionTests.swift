@@ -9,11 +9,7 @@ struct DeviceModelDefinitionTests {
     /// A VM with one disk and one adapter, after the settings of `apus vm set`.
     private func definition(_ settings: String) throws -> VMDefinition {
         let text = "name: web\nmemory: 1 GiB\ndisks: [{name: root, size: 1 GiB}]\nnetworks: [{name: lan, bridge: br0}]\n"
-        var definition = try VMDefinitionFile.parse(text, fileName: "web.yaml", newID: UUID())
-        for setting in settings.split(separator: " ") {
-            let parts = setting.split(separator: "=").map(String.init)
-            definition = try #require(try VMDefinitionFile.change(definition, parts[0], to: parts[1]))
-        }
+        let definition = try VMDefinitionFile.parse(text, fileName: "web.yaml", newID: UUID()).setting(settings)
         try DefinitionRules.check(definition)
         return definition
     }

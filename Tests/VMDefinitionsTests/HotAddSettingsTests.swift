@@ -14,16 +14,11 @@ struct HotAddSettingsTests {
         ]
         let original = try VMDefinitionFile.parse("{name: a, memory: 1G, maxMemory: 4G, maxVcpus: 4}", fileName: "a.yaml", newID: UUID())
         for (settings, expected) in cases {
-            var (definition, result) = (original, "")
-            do throws(DefinitionErrors) {
-                for setting in settings.components(separatedBy: " ") {
-                    let parts = setting.components(separatedBy: "=")
-                    definition = try VMDefinitionFile.change(definition, parts[0], to: parts[1]) ?? definition
-                }
+            do {
+                let definition = try original.setting(settings)
                 try DefinitionRules.check(definition)
-                result = "\(definition.maxMemoryMiB ?? 0) \(definition.maxVCPUs ?? 0)"
-            } catch { result = error.problems.map(\.field).joined() }
-            #expect(result == expected, "\(settings)")
+                #expect("\(definition.maxMemoryMiB ?? 0) \(definition.maxVCPUs ?? 0)" == expected, "\(settings)")
+            } catch let error as DefinitionErrors { #expect(error.problems.map(\.field).joined() == expected, "\(settings)") }
         }
     }
 }

@@ -8,11 +8,7 @@ struct SecureBootDefinitionTests {
     /// A VM after the settings of `apus vm set`.
     private func definition(_ settings: String, from start: VMDefinition? = nil) throws -> VMDefinition {
         let text = "name: web\nmemory: 1 GiB\nuuid: 2c1f7a90-0000-4000-8000-000000000001\n"
-        return try settings.split(separator: " ").reduce(start ?? VMDefinitionFile.parse(text, fileName: "web.yaml")) {
-            definition, setting in
-            let parts = setting.split(separator: "=").map(String.init)
-            return try #require(try VMDefinitionFile.change(definition, parts[0], to: parts[1]))
-        }
+        return try (start ?? VMDefinitionFile.parse(text, fileName: "web.yaml")).setting(settings)
     }
 
     @Test("Only a value that differs from the default is stored, and needs level 22", arguments: ["none", "windows"], 0..<4)

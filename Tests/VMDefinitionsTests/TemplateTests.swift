@@ -21,10 +21,6 @@ struct TemplateTests {
         template = try VMDefinitionFile.parse(text, fileName: "debian.yaml")
     }
 
-    private func changed(_ definition: VMDefinition, _ key: String, _ value: String) throws -> VMDefinition {
-        try #require(try VMDefinitionFile.change(definition, key, to: value))
-    }
-
     @Test("The log's rules read exactly the static addresses of a deployment", arguments: [[], ["192.0.2.11/24", "2001:db8::11/64"]])
     func deployedAddresses(texts: [String]) throws {
         let addresses = try texts.map { try #require(IPNetwork($0)) }
@@ -98,10 +94,10 @@ struct TemplateTests {
     func changes() throws {
         let allowed = ["name": "base", "tags": "a", "description": "b", "template": "no"]
         for (key, value) in Array(allowed) + Array(["memory": "2G", "disk.root": "none", "boot": "pxe"]) {
-            let isAllowed = template.templateObstacle(toBecoming: try changed(template, key, value), isActive: false) == nil
+            let isAllowed = template.templateObstacle(toBecoming: try template.setting("\(key)=\(value)"), isActive: false) == nil
             #expect(isAllowed == allowed.keys.contains(key), "\(key)")
         }
-        #expect(try changed(template, "template", "no").templateObstacle(toBecoming: template, isActive: true) != nil)
+        #expect(try template.setting("template=no").templateObstacle(toBecoming: template, isActive: true) != nil)
     }
 
     @Test("The cloud-init settings of a template can change", arguments: [CloudInit(), nil])
@@ -130,12 +126,12 @@ struct TemplateTests {
 
     @Test("The boot order names adapters, whose ROM is part of the hardware", arguments: ["network", "PXE", "lan", "Network.LAN"])
     func networkBoot(word: String) throws {
-        let before = try changed(template, "template", "no")
-        let vm = try changed(before, "boot", word)
+        let before = try template.setting("template=no")
+        let vm = try before.setting("boot=\(word)")
         let order: [VMDefinition.BootPlace] = [.adapter(0), .disk(0)]
         #expect(vm.bootOrder == order)
         #expect(vm.hardware != before.hardware)
         #expect(vm.level == ClusterState.hardwareLevel)
-        #expect(try changed(vm, "network.lan", "none").boot == nil)
+        #expect(try vm.setting("network.lan=none").boot == nil)
     }
 }

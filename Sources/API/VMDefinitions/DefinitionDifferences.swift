@@ -18,7 +18,11 @@ extension VMDefinition {
     ///
     /// - Parameter images: The source images, by disk name.
     package func summary(images: [String: String]) -> [String] {
-        let settings = VMSettings.vm.filter { $0.isSettable && $0.key != "name" && ($0.key == "vcpus" || $0.isCustomized(in: self)) }
+        let settings = VMSettings.vm.filter { setting in
+            // The guest type changes the defaults that have a note.
+            let isShown = setting.isCustomized(in: self) || setting.key == "vcpus" || guest != nil && setting.defaultNote != nil
+            return isShown && setting.isSettable && setting.key != "name"
+        }
         var lines = (Self.fields(settings, of: self) + firmware.kernelFields).map { "\($0.name): \($0.text)" }
         for disk in disks {
             var parts = disk.byteCount == 0 ? [] : [Quantity.text(mebibytes: disk.byteCount >> 20)]

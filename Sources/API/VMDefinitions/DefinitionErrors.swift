@@ -49,6 +49,7 @@ extension DefinitionProblem {
 public struct DefinitionErrors: Error, Hashable, Sendable, CustomStringConvertible {
     public var problems: [DefinitionProblem]
     public init(_ problems: [DefinitionProblem]) { self.problems = problems }
+    init(field: String = "", _ message: String) { problems = [DefinitionProblem(field: field, message: message)] }
     public var description: String { problems.map(\.description).joined(separator: "\n") }
 }
 

@@ -146,6 +146,6 @@ extension DeployRequest {
     }
 
     private func require(_ condition: Bool, _ message: @autoclosure () -> String) throws(DefinitionErrors) {
-        if !condition { throw DefinitionErrors([DefinitionProblem(field: "", message: message())]) }
+        if !condition { throw DefinitionErrors(message()) }
     }
 }

@@ -6,7 +6,7 @@ public enum PolicyText {
     /// Returns the policy with one setting changed.
     public static func changing(_ policy: MachinePolicy, _ key: String, to value: String) throws(DefinitionErrors) -> MachinePolicy {
         var policy = policy
-        func wrong(_ allowed: String) -> DefinitionErrors { invalid("\(key) cannot be \(quoted(value)). Use \(allowed).") }
+        func wrong(_ allowed: String) -> DefinitionErrors { DefinitionErrors("\(key) cannot be \(quoted(value)). Use \(allowed).") }
         func nodes(_ none: String) throws(DefinitionErrors) -> [NodeName] { try value.lowercased() == none ? [] : names(in: value) }
         func word() -> String? { value.lowercased() == "none" ? nil : value }
         switch key.lowercased() {
@@ -64,23 +64,19 @@ public enum PolicyText {
             guard let limit = Quantity.duration(value, in: .milliseconds) else { throw wrong("a time from 1ms to 10min") }
             policy.drainDowntimeMilliseconds = limit == MachinePolicy.defaultDrainDowntimeMilliseconds ? nil : limit
         default:
-            throw invalid(
+            throw DefinitionErrors(
                 "Unknown setting \"\(key)\". Valid settings: start, priority, owners, prefer, apart, together, failures, failback, drain, "
                     + "drainDowntime, after, ready, readyTimeout, balance, "
                     + VMDefinitionFile.settingKeys.joined(separator: ", ") + ".")
         }
-        if let mistake = policy.mistake { throw invalid(mistake) }
+        if let mistake = policy.mistake { throw DefinitionErrors(mistake) }
         return policy
-    }
-
-    private static func invalid(_ message: String) -> DefinitionErrors {
-        DefinitionErrors([DefinitionProblem(field: "", message: message)])
     }
 
     private static func names<Name: OperatorName>(in list: String) throws(DefinitionErrors) -> [Name] {
         var names: [Name] = []
         for word in list.split(separator: ",") {
-            do { names.append(try Name(word.trimmingCharacters(in: .whitespaces))) } catch { throw invalid(error.description) }
+            do { names.append(try Name(word.trimmingCharacters(in: .whitespaces))) } catch { throw DefinitionErrors(error.description) }
         }
         return names
     }

@@ -55,7 +55,7 @@ extension VMDefinitionFile {
             if ["iops", "bandwidth", "rate"].contains(field.lowercased()) {
                 message += ". Use iops and bandwidth for a disk, and rate for a network adapter."
             }
-            throw DefinitionErrors([DefinitionProblem(field: key, message: message)])
+            throw DefinitionErrors(field: key, message)
         }
         var changed = definition
         if let setting = VMSettings.disk.first(where: { $0.info.isSet(by: field) }) {
@@ -99,14 +99,8 @@ extension VMDefinitionFile {
         let parts = value.split(separator: ",", maxSplits: 1, omittingEmptySubsequences: false)
             .map { $0.trimmingCharacters(in: .whitespaces) }
         guard parts.count == 1 || parts[1].lowercased() == "thin", let size = Quantity.mebibytes(parts[0]), size < 1 << 40 else {
-            throw DefinitionErrors([
-                DefinitionProblem(
-                    field: "disk.\(name)",
-                    message: """
-                        \(quoted(value)) is not a valid size. Use a size such as 40GiB, 40GiB,thin for a new thin disk, or none to \
-                        detach the disk.
-                        """)
-            ])
+            let advice = "Use a size such as 40GiB, 40GiB,thin for a new thin disk, or none to detach the disk."
+            throw DefinitionErrors(field: "disk.\(name)", "\(quoted(value)) is not a valid size. \(advice)")
         }
         if let index = changed.disks.firstIndex(where: { $0.name == name }) {
             changed.disks[index].byteCount = size << 20
