@@ -260,9 +260,9 @@ let package = Package(
         library(
             "Node/VMRuntime",
             [
-                "Checksums", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles", "Executors",
-                "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext", "NodeHost", "NodeStorage", "QEMU",
-                "QMP", "Restic", "SCSI", "SharedDisks", "SwitchoverFrames", "VMDefinitions", "VMMigration", "VMProcess", logging,
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles", "Executors", "MachineRules",
+                "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext", "NodeHost", "NodeStorage", "QEMU", "QMP",
+                "Restic", "SharedDisks", "SwitchoverFrames", "VMDefinitions", "VMMigration", "VMProcess", logging,
             ]),
         library(
             "Node/VMBackup",

@@ -5,7 +5,6 @@ import Executors
 import Failover
 import Foundation
 import Logging
-import Membership
 import NodeContext
 import NodeHost
 import NodeMonitoring
@@ -19,7 +18,6 @@ import VMBackup
 import VMImporter
 import VMReplication
 import VMRuntime
-import ValidationReport
 
 /// Creates the components of a node, connects them, and runs their background tasks.
 public struct NodeService: Service {

@@ -12,9 +12,7 @@ import NodeStorage
 import QEMU
 import QMP
 import Restic
-import VMDefinitions
 import VMProcess
-import VMRuntime
 
 /// Starts backups to see that they work, one at a time.
 ///

@@ -6,7 +6,6 @@ import Foundation
 import Membership
 import NodeClient
 import NodeContext
-import VMRuntime
 
 /// Collects the lag from the owners of the VMs, and raises and clears the lag warnings.
 extension ReplicationService {

@@ -2,7 +2,6 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import NodeContext
-import NodeHost
 import NodeStorage
 import VMMigration
 

@@ -4,7 +4,6 @@ import Executors
 import Foundation
 import Logging
 import MigrationRules
-import NodeClient
 import NodeContext
 import NodeHost
 import NodeStorage

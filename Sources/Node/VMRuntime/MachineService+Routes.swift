@@ -2,7 +2,6 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import NodeContext
-import NodeStorage
 
 extension MachineService {
     /// The endpoints that this component handles.

@@ -5,12 +5,10 @@ import Executors
 import Foundation
 import Logging
 import Membership
-import MigrationRules
 import NodeClient
 import NodeContext
 import NodeHost
 import NodeStorage
-import QEMU
 import Synchronization
 import VMDefinitions
 import VMMigration

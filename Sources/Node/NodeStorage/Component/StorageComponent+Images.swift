@@ -1,6 +1,5 @@
 import ClusterAPI
 import ClusterModel
-import DiskImages
 import NodeContext
 
 extension StorageComponent {

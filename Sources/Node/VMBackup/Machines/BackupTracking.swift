@@ -2,7 +2,6 @@ import ClusterModel
 import ClusterRules
 import DiskImages
 import Foundation
-import Logging
 import NBDClient
 import VMProcess
 import VMRuntime

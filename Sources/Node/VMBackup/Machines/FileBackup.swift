@@ -1,13 +1,11 @@
 import ClusterAPI
 import ClusterModel
 import DiskImages
-import Executors
 import Foundation
 import Logging
 import MachineRules
 import NodeContext
 import NodeStorage
-import QEMU
 import VMMigration
 import VMProcess
 import VMRuntime

@@ -1,9 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
-import Executors
 import Foundation
-import Logging
 import Membership
 import NodeContext
 import NodeStorage

@@ -6,7 +6,6 @@ import Foundation
 import Membership
 import NodeContext
 import NodeStorage
-import SharedDisks
 import VMRuntime
 
 /// Brings what a backup of a former cluster has into this one: its volumes, and what lies on them; its users and settings.

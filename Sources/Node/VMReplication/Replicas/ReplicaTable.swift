@@ -3,7 +3,6 @@ import ClusterModel
 import Executors
 import Foundation
 import Synchronization
-import VMRuntime
 
 /// The ``ReplicaAccess`` of each replica that this node has used, by the UUID of the VM.
 final class ReplicaTable: Sendable {

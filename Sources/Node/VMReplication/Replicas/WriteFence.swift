@@ -1,6 +1,5 @@
 import ClusterAPI
 import DiskImages
-import Executors
 import NodeContext
 import Synchronization
 

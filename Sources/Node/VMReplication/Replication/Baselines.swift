@@ -1,8 +1,6 @@
 import ClusterModel
 import ClusterRules
 import Foundation
-import MachineRules
-import NodeContext
 import VMProcess
 import VMRuntime
 

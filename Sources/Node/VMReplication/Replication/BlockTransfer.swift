@@ -3,7 +3,6 @@ import ClusterRules
 import Foundation
 import NodeStorage
 import RecoveryPoints
-import VMRuntime
 
 /// Moves the blocks of one replication cycle to the replica. A step that fails can be repeated, and continues where it stopped.
 actor BlockTransfer {

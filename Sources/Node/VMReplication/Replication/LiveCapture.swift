@@ -2,11 +2,9 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import DiskImages
-import Executors
 import Foundation
 import MachineRules
 import NBDClient
-import NodeContext
 import NodeStorage
 import QEMU
 import VMProcess

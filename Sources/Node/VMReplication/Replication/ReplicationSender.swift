@@ -5,7 +5,6 @@ import Executors
 import Foundation
 import Logging
 import NodeContext
-import VMProcess
 import VMRuntime
 
 /// Runs the replication cycles of the primaries that this node owns, as ``ReplicationSchedule`` selects them.

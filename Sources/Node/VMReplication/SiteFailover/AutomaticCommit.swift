@@ -3,7 +3,6 @@ import ClusterModel
 import ClusterRules
 import Executors
 import Foundation
-import Logging
 import NodeContext
 import RecoveryPoints
 import VMRuntime

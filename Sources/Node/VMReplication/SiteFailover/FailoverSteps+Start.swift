@@ -5,7 +5,6 @@ import Executors
 import Foundation
 import Logging
 import MachineRules
-import NodeClient
 import NodeContext
 import NodeHost
 import VMRuntime

@@ -8,7 +8,6 @@ import QMP
 import SiteLink
 import VMMigration
 import VMProcess
-import VMRuntime
 
 /// Drives the source's QEMU through a migration whose stream goes to another site.
 struct SiteMemoryTransfer: Sendable {

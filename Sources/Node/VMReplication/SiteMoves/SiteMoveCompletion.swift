@@ -8,7 +8,6 @@ import MachineRules
 import MigrationRules
 import NodeContext
 import NodeHost
-import QEMU
 import QMP
 import SiteLink
 import VMMigration

@@ -3,7 +3,6 @@ import ClusterModel
 import Foundation
 import MigrationRules
 import NodeContext
-import QEMU
 import VMProcess
 
 /// What replication, site failover and moves between sites borrow from the controller of a VM. ``VMController`` documents the methods.

@@ -1,9 +1,7 @@
 import ClusterAPI
 import ClusterModel
-import ClusterRules
 import Foundation
 import Logging
-import MachineRules
 import NodeContext
 import VMProcess
 

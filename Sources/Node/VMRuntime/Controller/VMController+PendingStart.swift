@@ -7,7 +7,6 @@ import MachineRules
 import Membership
 import NodeContext
 import NodeStorage
-import QEMU
 import VMProcess
 
 /// The owner's part in a ``PendingStart``: it reports that the guest runs, or releases a VM that it cannot start (decision 0095).

@@ -5,7 +5,6 @@ import Executors
 import Logging
 import MachineRules
 import NodeContext
-import QEMU
 import VMProcess
 
 /// The controller's part in restarts and saved states.

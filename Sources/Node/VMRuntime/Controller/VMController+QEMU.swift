@@ -1,6 +1,5 @@
 import ClusterAPI
 import ClusterModel
-import ClusterRules
 import Executors
 import Foundation
 import Logging
@@ -9,8 +8,6 @@ import NodeContext
 import NodeHost
 import NodeStorage
 import QEMU
-import QMP
-import SharedDisks
 import VMProcess
 
 /// The machine's QEMU on this node: built, found again after a restart of the service, and ended.

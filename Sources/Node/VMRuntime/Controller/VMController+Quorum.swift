@@ -1,4 +1,3 @@
-import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Executors
@@ -6,7 +5,6 @@ import Foundation
 import Logging
 import MachineRules
 import Membership
-import MigrationRules
 import NodeContext
 import NodeHost
 import NodeStorage

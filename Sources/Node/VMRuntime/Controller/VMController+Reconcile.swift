@@ -1,4 +1,3 @@
-import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Executors
@@ -7,7 +6,6 @@ import Logging
 import MachineRules
 import MigrationRules
 import NodeContext
-import NodeStorage
 import QEMU
 import SwitchoverFrames
 import VMMigration

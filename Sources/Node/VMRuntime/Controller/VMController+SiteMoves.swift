@@ -4,7 +4,6 @@ import Foundation
 import MachineRules
 import MigrationRules
 import NodeContext
-import QEMU
 import VMProcess
 
 /// The controller's part in moves between sites.

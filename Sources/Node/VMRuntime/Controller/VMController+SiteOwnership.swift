@@ -4,7 +4,6 @@ import Logging
 import MachineRules
 import NodeContext
 import QEMU
-import VMMigration
 
 /// Keeps a replicated VM from running at a site that does not own it (decision 0057).
 extension VMController {

@@ -3,9 +3,7 @@ import ClusterModel
 import ClusterRules
 import Executors
 import Foundation
-import Logging
 import MachineRules
-import MigrationRules
 import NodeContext
 import QEMU
 import VMMigration

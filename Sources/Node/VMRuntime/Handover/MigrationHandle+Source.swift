@@ -6,7 +6,6 @@ import Logging
 import MachineRules
 import Membership
 import MigrationRules
-import NodeClient
 import NodeContext
 import NodeHost
 import NodeStorage

@@ -1,10 +1,8 @@
-import ClusterAPI
 import ClusterModel
 import MachineRules
 import NodeContext
 import QEMU
 import VMMigration
-import VMProcess
 
 /// What a migration borrows from the controller of a VM. Unlike other operations, it starts and ends QEMU and transfers ownership.
 ///

@@ -2,10 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import DiskImages
-import Executors
 import Foundation
-import Logging
-import Membership
 import NodeContext
 import NodeStorage
 import QEMU

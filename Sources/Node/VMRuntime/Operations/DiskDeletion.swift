@@ -2,12 +2,10 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Foundation
-import Logging
 import MachineRules
 import NodeContext
 import NodeStorage
 import VMDefinitions
-import VMProcess
 
 /// Deletes a detached disk of a running or stopped VM. If the service stops after the log entry, the owner frees the space later.
 enum DiskDeletion {

@@ -2,9 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Foundation
-import Logging
 import MachineRules
-import Membership
 import NodeContext
 import NodeStorage
 

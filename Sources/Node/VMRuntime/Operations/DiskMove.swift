@@ -5,7 +5,6 @@ import Executors
 import Foundation
 import Logging
 import MachineRules
-import Membership
 import NodeContext
 import NodeStorage
 import QEMU

@@ -3,7 +3,6 @@ import ClusterModel
 import DiskImages
 import Executors
 import Foundation
-import Logging
 import NodeContext
 import NodeStorage
 import QEMU

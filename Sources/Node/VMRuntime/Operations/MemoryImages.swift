@@ -4,7 +4,6 @@ import ClusterRules
 import DiskImages
 import Foundation
 import Logging
-import MachineRules
 import NodeContext
 import NodeHost
 import NodeStorage

@@ -7,7 +7,6 @@ import MigrationRules
 import NodeContext
 import NodeHost
 import NodeStorage
-import QEMU
 import QMP
 import VMMigration
 import VMProcess

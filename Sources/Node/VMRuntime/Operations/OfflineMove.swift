@@ -4,7 +4,6 @@ import ClusterRules
 import Executors
 import Logging
 import MachineRules
-import NodeClient
 import NodeContext
 import NodeStorage
 

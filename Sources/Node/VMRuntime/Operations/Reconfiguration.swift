@@ -5,7 +5,6 @@ import DiskImages
 import Foundation
 import Logging
 import MachineRules
-import Membership
 import NodeContext
 import NodeHost
 import NodeStorage

@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import MachineRules
-import NodeContext
 
 extension VMHandle {
 

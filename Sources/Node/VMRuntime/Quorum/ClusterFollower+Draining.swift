@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
-import Logging
 import MachineRules
 import Membership
 import NodeClient

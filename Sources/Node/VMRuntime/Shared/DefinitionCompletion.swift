@@ -2,7 +2,6 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import NodeContext
-import QEMU
 import VMDefinitions
 
 /// What a definition leaves to the cluster.

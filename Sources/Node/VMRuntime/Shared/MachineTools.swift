@@ -1,11 +1,9 @@
 import ClusterAPI
 import ClusterModel
-import Logging
 import NodeContext
 import NodeHost
 import NodeStorage
 import QEMU
-import SCSI
 import SharedDisks
 import VMMigration
 import VMProcess
