@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import Glibc
 import QMP

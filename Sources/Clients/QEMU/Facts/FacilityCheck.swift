@@ -1,5 +1,6 @@
 import CProcess
 public import ClusterModel
+import Executors
 import Foundation
 import Glibc
 

@@ -1,4 +1,5 @@
 public import ClusterModel
+import Executors
 import Foundation
 import Synchronization
 

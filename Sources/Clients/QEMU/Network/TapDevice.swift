@@ -1,5 +1,6 @@
 import CProcess
 public import ClusterModel
+import Executors
 public import Foundation
 import Glibc
 

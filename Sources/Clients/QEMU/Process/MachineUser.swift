@@ -1,4 +1,5 @@
 import CProcess
+import Executors
 import Foundation
 import Glibc
 

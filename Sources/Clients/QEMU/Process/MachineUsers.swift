@@ -1,4 +1,5 @@
 public import ClusterModel
+import Executors
 public import Foundation
 import Glibc
 import Synchronization

@@ -1,3 +1,4 @@
+import Executors
 public import Foundation
 import Glibc
 import UnixSockets

@@ -39,7 +39,8 @@ struct InventoryCollector: Sendable {
             view.state.nodes.count > 1 ? view.state.hasMigrationLink : view.state.quorum.resilience?.usesMigrationNetwork
         }
         let backendDisks = await readings
-        return await Self.offPool {
+        // Files of the kernel answer at once, but a directory on a share that is gone does not.
+        return await onOwnThread("inventory") {
             var inventory = fill(NodeInventory(node: context.node, collectedAt: begin), answers.0, answers.1)
             inventory.storage.disks += backendDisks
             inventory.storage.mark(answers.2)
@@ -85,15 +86,6 @@ struct InventoryCollector: Sendable {
         }
         if case .disk(let id) = state.witness.witness { uses[id] = "the cluster, as its witness" }
         return uses
-    }
-
-    /// Files of the kernel answer at once, but a folder on a share that is gone does not; so this stands on a thread of its own.
-    private static func offPool<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
-        await withCheckedContinuation { continuation in
-            let thread = Thread { continuation.resume(returning: work()) }
-            thread.name = "inventory"
-            thread.start()
-        }
     }
 
     private func fill(_ empty: NodeInventory, _ tools: ToolAnswers, _ disks: Result<[SharedDiskStatus], ProbeProblem>) -> NodeInventory {

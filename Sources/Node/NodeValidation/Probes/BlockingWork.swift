@@ -10,11 +10,7 @@ enum BlockingWork {
     ) async throws -> Value {
         let flag = CancellationFlag()
         return try await withTaskCancellationHandler {
-            try await withCheckedThrowingContinuation { continuation in
-                let thread = Thread { continuation.resume(with: Result { try work { flag.isSet } }) }
-                thread.name = name
-                thread.start()
-            }
+            try await onOwnThread(name) { try work { flag.isSet } }
         } onCancel: {
             flag.set()
         }
