@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import NodeClient
 import NodeContext
@@ -14,13 +15,9 @@ package struct SupportService: NodeComponent {
     }
 
     public func ownEvidence() async throws(APIError) -> HostEvidence {
-        let parts = await withTaskGroup(of: (Int, HostEvidence.Part).self) { group in
-            for (place, (part, command)) in HostEvidence.commands(days: 3).enumerated() {
-                group.addTask { (place, HostEvidence.Part(name: part, text: await Self.words(of: command))) }
-            }
-            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }.map(\.1)
-        }
-        return HostEvidence(node: node, parts: parts)
+        let commands = HostEvidence.commands(days: 3)
+        let parts = await commands.indices.mapAtOnce { HostEvidence.Part(name: commands[$0].0, text: await Self.words(of: commands[$0].1)) }
+        return HostEvidence(node: node, parts: commands.indices.compactMap { parts[$0] })
     }
 
     public func evidence() async throws(APIError) -> [HostEvidence] {

@@ -153,21 +153,19 @@ public actor ProcessGroup {
     }
 
     private func sendLine() {
-        while !isHeld, let next = line.first {
-            guard let result = attempt(next) else {
-                // Busy: those behind cannot do better.
-                expireLine()
-                guard !line.isEmpty else { return }
-                retry = Task {
-                    // A cancelled sleep would only be a shorter one.
-                    await pause(for: .milliseconds(1))
-                    retry = nil
-                    sendLine()
-                }
-                return
-            }
+        while !isHeld, let next = line.first, let result = attempt(next) {
             line.removeFirst()
             settle(next, result)
+        }
+        guard !isHeld, !line.isEmpty else { return }
+        // Busy: those behind cannot do better.
+        expireLine()
+        guard !line.isEmpty else { return }
+        retry = Task {
+            // A cancelled sleep would only be a shorter one.
+            await pause(for: .milliseconds(1))
+            retry = nil
+            sendLine()
         }
     }
 

@@ -186,22 +186,17 @@ struct DiskThroughputQuestion: ProbeQuestion {
         guard pieces > 0 else { throw ProbeProblem("\(self.disk) is too small to be read in chunks of 1 MiB.") }
         let began = ContinuousClock.now
         let end = DiskProbes.end(milliseconds)
-        let count = try await withThrowingTaskGroup(of: Int.self) { [disk] group in
-            // As many as hide the round trip; the disk is to be filled, not its queue.
-            let readers = 4
-            for reader in 0..<readers {
-                group.addTask {
-                    var count = 0
-                    while count == 0 || ContinuousClock.now < end, !Task.isCancelled {
-                        let index = UInt64(count * readers + reader) % pieces
-                        _ = try await disk.read(byteOffset: index * UInt64(piece), count: piece)
-                        count += 1
-                    }
-                    return count
-                }
+        // As many as hide the round trip; the disk is to be filled, not its queue.
+        let readers = 4
+        let counts = try await Array(0..<readers).concurrentMap { [disk] reader in
+            var count = 0
+            while count == 0 || ContinuousClock.now < end, !Task.isCancelled {
+                let index = UInt64(count * readers + reader) % pieces
+                _ = try await disk.read(byteOffset: index * UInt64(piece), count: piece)
+                count += 1
             }
-            return try await group.reduce(0, +)
+            return count
         }
-        return .init(byteCount: UInt64(count * piece), milliseconds: (ContinuousClock.now - began) / .milliseconds(1))
+        return .init(byteCount: UInt64(counts.reduce(0, +) * piece), milliseconds: (ContinuousClock.now - began) / .milliseconds(1))
     }
 }

@@ -92,33 +92,24 @@ extension ReservationCommands {
     /// Several writes at a time, each worker on a block of its own, until the disk refuses one.
     func stream(_ time: Duration, _ place: ReservationPlace) async throws -> ReservationAnswer {
         let end = ContinuousClock.now + time
-        return await withTaskGroup(of: (Int, ReservationAnswer).self) { group in
-            for block in ReservationPlace.streamBlocks {
-                group.addTask {
-                    var count = 0
-                    while ContinuousClock.now < end, !Task.isCancelled {
-                        do {
-                            let bytes = ScratchStamp.block(run, seat: seat, counter: UInt64(count + 1))
-                            try await place.disk.write(byteOffset: place.offset(of: block), bytes: bytes, durable: false)
-                            count += 1
-                        } catch { return (count, Self.answer(for: error)) }
-                    }
-                    return (count, ReservationAnswer())
-                }
-            }
+        let results = await ReservationPlace.streamBlocks.mapAtOnce { block -> (count: Int, answer: ReservationAnswer) in
             var count = 0
-            var answers: [ReservationAnswer] = []
-            for await (own, answer) in group {
-                count += own
-                answers.append(answer)
+            while ContinuousClock.now < end, !Task.isCancelled {
+                do {
+                    let bytes = ScratchStamp.block(run, seat: seat, counter: UInt64(count + 1))
+                    try await place.disk.write(byteOffset: place.offset(of: block), bytes: bytes, durable: false)
+                    count += 1
+                } catch { return (count, Self.answer(for: error)) }
             }
-            // One worker that was not refused is what has to be told.
-            var answer =
-                answers.first { $0.result == .done } ?? answers.first { $0.result == .failed } ?? answers.first
-                ?? ReservationAnswer(.failed)
-            answer.writing = .init(acknowledged: count)
-            return answer
+            return (count, ReservationAnswer())
         }
+        let answers = results.values.map(\.answer)
+        // One worker that was not refused is what has to be told.
+        var answer =
+            answers.first { $0.result == .done } ?? answers.first { $0.result == .failed } ?? answers.first
+            ?? ReservationAnswer(.failed)
+        answer.writing = .init(acknowledged: results.values.reduce(0) { $0 + $1.count })
+        return answer
     }
 
     func fenceAndWatch(_ victim: ReservationKey, _ time: Duration, _ place: ReservationPlace) async throws -> ReservationAnswer {
