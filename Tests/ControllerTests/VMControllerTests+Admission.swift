@@ -46,6 +46,32 @@ extension VMControllerTests {
         }
     }
 
+    enum Change: CaseIterable { case stored, record, local, lock, siteMove, forgotten }
+
+    @Test("the controller signals each change that a request can wait for", arguments: Change.allCases)
+    func signals(change: Change) async throws {
+        try await withRunningVM { rig, _ in try await expectSignal(after: change, on: rig.controller) }
+    }
+
+    /// The first evaluation of the condition makes the change, so only a signal causes a second one.
+    private func expectSignal(after change: Change, on vm: isolated VMController) async throws {
+        var hasChanged = false
+        let isSignaled = try await vm.changes.wait(within: .seconds(60)) {
+            if hasChanged { return true }
+            switch change {
+            case .stored: try vm.update { $0.shouldRun = false }
+            case .record: vm.setRecord(nil)
+            case .local: try await vm.endQEMU()
+            case .lock: await vm.ifFree(for: .step) {}
+            case .siteMove: vm.enter(.exclusive)
+            case .forgotten: try await vm.forget()
+            }
+            hasChanged = true
+            return false
+        }
+        #expect(isSignaled)
+    }
+
     @Test("a guest that crashes during a bulk copy restarts", arguments: liveCopies)
     func crashDuringCopy(activity: VMActivity) async throws {
         try await withRunningVM { rig, qemu in

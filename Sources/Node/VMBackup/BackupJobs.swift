@@ -5,6 +5,7 @@ import Foundation
 import NodeContext
 import NodeStorage
 import Restic
+import VMRuntime
 
 /// The work that ``BackupCoordinator`` schedules.
 protocol BackupJobs: Sendable {
@@ -18,12 +19,11 @@ protocol BackupJobs: Sendable {
 }
 
 /// Performs the jobs on restic repositories.
-struct RepositoryJobs: BackupJobs, NodeComponent {
-    let environment: NodeEnvironment
+struct RepositoryJobs: BackupJobs, MachinePart {
     let machines: MachineBackupService
-    let catalog: BackupCatalog
     let verifier: BackupVerifier
     let checker: RepositoryChecker
+    var tools: MachineTools { machines.tools }
 
     func backUp(_ turn: BackupOrder) async throws(APIError) {
         let user = await registry.state?.backups?.plans[turn.plan]?.run?.requestedBy ?? Requester.name

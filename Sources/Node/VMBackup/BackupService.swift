@@ -6,16 +6,15 @@ import NodeStorage
 import VMRuntime
 
 /// Answers requests about backup plans, repositories, restores and configuration backups, and runs the plans while this node leads.
-package struct BackupService: ClusterComponent {
+package struct BackupService: ClusterComponent, StorageComponent {
     package let environment: NodeEnvironment
     package let context: ClusterContext
     let machines: MachineService
-    let catalog: BackupCatalog
     let verifier: BackupVerifier
     let fileRestorer: FileRestorer
     let downloads: DownloadStore
     let checker: RepositoryChecker
-    private let storage: StorageAccess
+    package let storage: StorageAccess
     private let volumes: VolumeAccess
 
     package init(
@@ -27,7 +26,6 @@ package struct BackupService: ClusterComponent {
         self.machines = machines
         self.storage = storage
         self.volumes = volumes
-        catalog = BackupCatalog(environment: environment)
         verifier = BackupVerifier(environment: environment, host: host, storage: storage) { try await machines.memory().available }
         fileRestorer = FileRestorer(environment: environment, host: host)
         downloads = DownloadStore(directory: environment.configuration.directories.state + "/downloads", logger: environment.logger)
@@ -39,9 +37,7 @@ package struct BackupService: ClusterComponent {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await verifier.clearAway() }
             group.addTask { await downloads.run() }
-            let jobs = RepositoryJobs(
-                environment: environment, machines: MachineBackupService(machines: machines), catalog: catalog, verifier: verifier,
-                checker: checker)
+            let jobs = RepositoryJobs(machines: MachineBackupService(machines: machines), verifier: verifier, checker: checker)
             group.addTask { await BackupCoordinator(log: context, jobs: jobs, clock: SystemClock(), logger: logger).run() }
         }
     }

@@ -93,7 +93,7 @@ package actor SourceRunner {
                 await updateRecording()
                 // Each update costs CPU time on this node and in every client. The ticks report a phase of the pause that lasts.
                 if fact == .tick || !rules.phase.isPartOfPause { publish() }
-                if rules.phase == .preSwitchover { tools.noteSent() }
+                if rules.phase == .preSwitchover { tools.departures?.noteSent(id) }
                 if effects.isEmpty { continue }
                 tools.logger.debug("migration", metadata: ["id": "\(id)", "fact": "\(fact)", "effects": "\(effects)"])
                 if case .finish(let ending)? = effects.last {
@@ -198,7 +198,7 @@ package actor SourceRunner {
     }
 
     private func shareBandwidth() async {
-        let count = tools.sharers()
+        let count = tools.departures?.sharers ?? 1
         guard let cap = order.bandwidthBitsPerSecond, count > 0, count != transfer.sharers else { return }
         do {
             try await transfer.keep(to: cap, among: count)

@@ -17,17 +17,13 @@ package struct SourceTools: Sendable {
     package var growDisks: @Sendable () async throws -> Void = {}
     /// Flushes the write caches of the VM's volumes.
     package var flushVolumes: @Sendable () async throws -> Void = {}
-    /// The queue of the node, which knows the link speed; nil in a validation test.
+    /// The queue of the node, which shares the link between its migrations; nil in a validation test.
     package var departures: Departures?
     /// The requests that the guest has not completed, which the destination takes over.
     package var guestRequests: GuestRequests?
     var ownership: any OwnershipLog
     /// Whether machines may run on this node at all now.
     var mayRun: @Sendable () async -> Bool
-    /// Told when little is left to send, perhaps several times.
-    package var noteSent: @Sendable () -> Void
-    /// How many machines leave the node now: they keep to a bandwidth together.
-    package var sharers: @Sendable () -> Int
     package var pausePoint: MigrationPausePoint
     package var streams: MemoryStreams
     package var acceleration: Acceleration
@@ -36,8 +32,8 @@ package struct SourceTools: Sendable {
 
     package init(
         node: NodeName, peer: any PeerOperations, peerWithShortTimeout: any PeerOperations, ownership: any OwnershipLog,
-        mayRun: @escaping @Sendable () async -> Bool, noteSent: @escaping @Sendable () -> Void, sharers: @escaping @Sendable () -> Int,
-        pausePoint: MigrationPausePoint, streams: MemoryStreams, acceleration: Acceleration, qemuVersion: String, logger: Logger
+        mayRun: @escaping @Sendable () async -> Bool, pausePoint: MigrationPausePoint, streams: MemoryStreams, acceleration: Acceleration,
+        qemuVersion: String, logger: Logger
     ) {
         self.node = node
         self.peer = peer
@@ -45,8 +41,6 @@ package struct SourceTools: Sendable {
         peerWithLongTimeout = peer
         self.ownership = ownership
         self.mayRun = mayRun
-        self.noteSent = noteSent
-        self.sharers = sharers
         self.pausePoint = pausePoint
         self.streams = streams
         self.acceleration = acceleration

@@ -84,8 +84,7 @@ enum GuestMove {
             id: id, order: order, epoch: 1, local: guest.local,
             tools: SourceTools(
                 node: context.node, peer: peer, peerWithShortTimeout: peer.hasty, ownership: GuestOwnership(source: context.node),
-                mayRun: { true }, noteSent: {}, sharers: { 1 },
-                pausePoint: MigrationPausePoint(runtimeFolder: context.configuration.directories.runtime),
+                mayRun: { true }, pausePoint: MigrationPausePoint(runtimeFolder: context.configuration.directories.runtime),
                 streams: await context.guests.streams(context), acceleration: context.host.acceleration,
                 qemuVersion: context.host.qemuVersion, logger: context.logger))
         runner.tell(.admitted)

@@ -54,9 +54,7 @@ extension MigrationHandle {
         } catch { throw translate(error, while: "Migrating \(name)") }
         var sourceTools = SourceTools(
             node: node, peer: peer, peerWithShortTimeout: peers.client(of: order.destination, waiting: .seconds(2)) ?? peer,
-            ownership: registry, mayRun: { [weak self] in await self?.mayGoOn ?? false },
-            noteSent: { [departures = tools.departures] in departures.noteSent(id) },
-            sharers: { [departures = tools.departures] in departures.sharers }, pausePoint: tools.departures.pausePoint,
+            ownership: registry, mayRun: { [weak self] in await self?.mayGoOn ?? false }, pausePoint: tools.departures.pausePoint,
             streams: streams(of: local), acceleration: local.process.acceleration, qemuVersion: host.qemuVersion, logger: logger)
         let preparing = MigrationTimeouts(memoryBytes: UInt64(local.machine.definition.memoryMiB) << 20).preparing
         sourceTools.peerWithLongTimeout = peers.client(of: order.destination, waiting: MigrationTimeouts.limit(for: preparing)) ?? peer

@@ -94,8 +94,8 @@ enum DiskMove {
                 local.noteFollowed(machine)
                 let attached = disks.filter { machine.exportedByteCount(of: $0) != nil }
                 let detached = Task {
-                    try await zeroUnexportedSpace(vm, of: attached, machine)
-                    try await copyStopped(vm, disks.subtracting(attached), of: machine, compacting: [], progress)
+                    try await vm.zeroUnexportedSpace(of: attached, machine)
+                    try await vm.copyClosedDisks(disks.subtracting(attached), of: machine, compacting: [], progress)
                 }
                 vm.copies.detachedDisks = detached
                 // Before yielding, so that no cleanup can run while QEMU switches to the mirror.
@@ -125,7 +125,7 @@ enum DiskMove {
                 // A mirror of the data path may have failed in the meantime.
                 try await vm.storage.awaitCopies(of: withinPath, machine) { _ in }
             } else {
-                try await copyStopped(vm, disks, of: machine, compacting: Set(sizes.keys), progress)
+                try await vm.copyClosedDisks(disks, of: machine, compacting: Set(sizes.keys), progress)
             }
             try Task.checkCancellation()
             try await vm.commit(machine.completing(disks), completing: Endpoints.moveDisks.description)
@@ -140,15 +140,6 @@ enum DiskMove {
             "\(disks.count == 1 ? "A disk" : "\(disks.count) disks") of \(vm.name) "
                 + (sizes.isEmpty ? "moved to the volume \(request.volume)." : "released \(saved) MiB after compaction."))
         await clearAwayMoves(vm)
-    }
-
-    /// The data path copies only what the guest sees. Space for a pending resize must not keep the data of its previous user.
-    private static func zeroUnexportedSpace(_ vm: isolated some VMHandle, of disks: Set<String>, _ machine: VirtualMachine) async throws {
-        for disk in disks {
-            guard let extents = machine.moves?[disk]?.extents, let end = machine.exportedByteCount(of: disk) else { continue }
-            let target = try await vm.storage.bytes(of: extents)
-            if end < target.byteCount { try await target.zero(at: end, count: target.byteCount - end) }
-        }
     }
 
     /// How much room thin disks would have that were made today with what they hold; those that have no more are left out.
@@ -170,26 +161,6 @@ enum DiskMove {
             if needed < machine.room(of: disk.name) { sizes[disk.name] = needed }
         }
         return sizes
-    }
-
-    private static func copyStopped(
-        _ vm: isolated some VMHandle, _ disks: Set<String>, of machine: VirtualMachine, compacting: Set<String>, _ progress: DiskProgress
-    ) async throws {
-        for disk in disks.sorted() {
-            guard let move = machine.moves?[disk] else { continue }
-            let source = try await vm.storage.bytes(of: machine.extents(of: disk))
-            if compacting.contains(disk), let thin = machine.definition.disks.first(where: { $0.name == disk }) {
-                let (target, total) = (try await vm.storage.open(thin, in: move.extents), Double(source.byteCount))
-                try await target.create(temporaryDirectory: vm.configuration.directories.state)
-                try await target.fill(from: .content(of: vm.storage.open(thin, of: machine))) { progress.advance(to: UInt64($0 * total)) }
-                progress.endStep(of: source.byteCount)
-                continue
-            }
-            let target = try await vm.storage.bytes(of: move.extents, byteCount: source.byteCount)
-            try await target.copy(source, isBlank: false) { progress.advance(to: $0) }
-            try await target.synchronize()
-            progress.endStep(of: source.byteCount)
-        }
     }
 
     /// Ends what is under way, or was: nothing is copied from then on, and the room that a disk does not lie in goes back. Safe to repeat.
