@@ -390,7 +390,7 @@ let package = Package(
                 "TestSupport", "ClusterModel", "DataPath", "DataPathServer", "EmulatedDisks", "ISCSI", "NBD", "SCSI", "SeededRandom",
                 "SharedDisks", "UnixSockets",
             ]),
-        tests("MemoryRelayTests", ["MemoryRelay", "NodeIdentity", "SeededRandom", "UnixSockets"]),
+        tests("MemoryRelayTests", ["TestSupport", "MemoryRelay", "NodeIdentity", "SeededRandom", "UnixSockets"]),
         tests("CloudInitSeedTests", ["TestSupport", "CloudInitSeed", "ClusterModel"]),
         tests("DiskImagesTests", ["TestSupport", "Checksums", "DiskImages", "Executors", "Processes", "SeededRandom", subprocess]),
         tests("SourceDisksTests", ["DiskImages", "Executors", "Lab", "Processes", "SeededRandom", "SourceDisks", "SourceHosts"]),
@@ -399,7 +399,7 @@ let package = Package(
             "ResticTests", ["ClusterModel", "DiskImages", "NBDClient", "Restic", "TestSupport", subprocess], exclude: ["EmptyRepository"]),
         tests("QMPTests", ["TestSupport", "QMP", "UnixSockets", nioCore, nioPosix], exclude: ["Transcripts"]),
         tests("NodeIdentityTests", ["TestSupport", "NodeIdentity"]),
-        tests("OpenIDConnectTests", ["ClusterModel", "OpenIDConnect", crypto, cryptoExtras]),
+        tests("OpenIDConnectTests", ["TestSupport", "ClusterModel", "OpenIDConnect", crypto, cryptoExtras]),
         tests("SiteLinkTests", ["ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "SiteLink", logging]),
         tests("PAMTests", ["TestSupport", "PAM"]),
         tests(

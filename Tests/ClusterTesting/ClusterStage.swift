@@ -47,7 +47,6 @@ final class ClusterStage: LabStage {
             try await stage.formCluster()
             if !usesMigrationNetwork { try await stage.setQuorum { $0.usesMigrationNetwork = false } }
             try await $current.withValue(stage) { try await test(stage) }
-            await stage.close()
         }
     }
 
@@ -80,8 +79,6 @@ final class ClusterStage: LabStage {
         nodes = lab.nodes.map(\.name)
         clients = LabClients(lab, timeout: .seconds(3))
     }
-
-    func close() async { await clients.close() }
 
     func client(of node: NodeName) throws -> NodeClient { try clients.client(of: node) }
     func others(_ nodes: NodeName...) -> [NodeName] { self.nodes.filter { !nodes.contains($0) } }

@@ -179,7 +179,7 @@ extension ConsoleTests {
         @Test("a webhook is told of events, tested, changed and removed", .timeLimit(.minutes(8)))
         func receivers() async throws {
             try await story(expecting: ["/receivers - Failed to load resource"]) { stage, browser in
-                let hook = try await Hook(stage.lab)
+                let hook = try await WebhookReceiver(stage.lab)
                 defer { hook.close() }
                 try await stage.visit("")
                 // The palette leads there, too.
@@ -189,11 +189,11 @@ extension ConsoleTests {
                 try await browser.see("No receivers are configured.")
                 try await browser.click(.link, "Add receiver…")
                 try await browser.write("ops", into: "Name")
-                try await browser.write(Hook.url, into: "URL")
+                try await browser.write(WebhookReceiver.url, into: "URL")
                 try await browser.write("top secret", into: "Secret")
                 try await browser.picture("add a receiver")
                 try await browser.click(.button, "Add receiver")
-                try await browser.see(row: "ops", "Warnings and errors", Hook.url, "OK")
+                try await browser.see(row: "ops", "Warnings and errors", WebhookReceiver.url, "OK")
 
                 try await browser.click(.radio, "ops")
                 try await browser.click(.button, "Send test")

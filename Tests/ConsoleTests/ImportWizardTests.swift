@@ -157,22 +157,11 @@ struct ImportWizardTests {
 
     /// Opens the wizard on a cluster with one node.
     private func withConsole(_ body: @Sendable (ConsoleStage, Browser) async throws -> Void) async throws {
-        let prefix = LabPrefix(letter: "w").own
-        try await TestLab.run(prefix: prefix) {
-            let description = try LabDescription(prefix: prefix, nodeCount: 1, owner: getpid())
-            let lab = try await LabBuilder(description, tools: .find(), nodes: .unjoined, serviceSeconds: 90).up()
-            try await lab.plugInClient()
-            _ = try await NodeClient(socketPath: lab.nodes[0].apiSocket).call(
-                Endpoints.setUser, ConsoleStage.user, body: UserRequest(role: .administrator, password: Secret(ConsoleStage.password)))
-            try await lab.formCluster(of: lab.nodes, witness: .none)
-            try await lab.makeVolume()
-            try await Chromium.run(by: lab.client.entering([]), trusting: [lab.nodes[0].publicKey()], seconds: 600) { browser in
-                let stage = ConsoleStage(lab: lab, browser: browser)
-                try await browser.look(.desk)
-                try await stage.visit("machines")
-                try await browser.click(.link, "Import VMs…")
-                try await body(stage, browser)
-            }
+        try await ConsoleStage.withCluster(nodes: 1) { stage, browser in
+            try await browser.look(.desk)
+            try await stage.visit("machines")
+            try await browser.click(.link, "Import VMs…")
+            try await body(stage, browser)
         }
     }
 }

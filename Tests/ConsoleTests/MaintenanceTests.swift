@@ -1,5 +1,6 @@
 import BrowserTesting
 import Foundation
+import LabTesting
 import Testing
 
 extension ConsoleTests {
@@ -19,9 +20,8 @@ extension ConsoleTests {
                 try await browser.click(.button, "Download configuration")
                 try await browser.wait(until: "the configuration is there", "kept.length === 2")
                 let saved: String = try await browser.value("kept[1].text()")
-                let file = FileManager.default.temporaryDirectory.appending(path: "backup-\(UUID()).json")
-                try Data(saved.utf8).write(to: file)
-                defer { try? FileManager.default.removeItem(at: file) }
+                let file = TemporaryPath("backup.json")
+                try Data(saved.utf8).write(to: URL(filePath: file.path))
 
                 try await browser.click(.link, "Restore configuration…")
                 try await browser.give(file: file.path, to: "File")

@@ -135,11 +135,6 @@ struct FencingTests {
 
     /// Lets every node find the SAN behind a relay that makes it refuse PERSISTENT RESERVE IN and OUT.
     private static func refuseReservations(_ lab: Lab) async throws {
-        let relay = ["setsid", "--fork", "sh", "-c", #"exec "$0" relay --to 10.72.0.254 --refuse 5e,5f >/dev/null 2>&1 </dev/null"#]
-        try #require(try await lab.san.exec(relay + [lab.tools.client]).isSuccess)
-        for node in lab.nodes {
-            node.signal(SIGKILL, processesNamed: "apus-diskd")
-            try await node.reconfigure { $0.replacing("10.72.0.254:3260", with: "10.72.0.254:3261") }
-        }
+        try await lab.startRelay(["--refuse", "5e,5f"], for: lab.nodes)
     }
 }

@@ -106,9 +106,11 @@ public struct LabMachine<Base: MachineStage>: Sendable {
 
     /// Waits for a condition. Throws a ``MissedDeadline`` with the VM's state if it stays false.
     public func waitUntil(
-        within seconds: Double, every milliseconds: Int = 50, for caller: String = #function, _ isTrue: () async throws -> Bool
+        within seconds: Double, every milliseconds: Int = 50, _ problem: String? = nil, for caller: String = #function,
+        _ isTrue: () async throws -> Bool
     ) async throws {
-        guard try await eventually(within: seconds, every: milliseconds, for: caller, isTrue) else { throw MissedDeadline(await story()) }
+        if try await eventually(within: seconds, every: milliseconds, for: caller, isTrue) { return }
+        throw MissedDeadline((problem.map { $0 + " " } ?? "") + (await story()))
     }
 
     /// Types a line on the guest's console. Repeat it if the guest may not listen yet.

@@ -25,26 +25,21 @@ extension LabStage {
 
     public func node(_ name: NodeName) throws -> LabNode { try lab.node(name.rawValue) }
     public func client(of node: NodeName) throws -> NodeClient {
-        try NodeClient(socketPath: self.node(node).apiSocket).waiting(.seconds(60))
+        try self.node(node).client.waiting(.seconds(60))
     }
 }
 
-/// One client for each node of a lab, for a stage that reuses its connections.
+/// One client for each node of a lab, for a stage that reuses its connections. They close when the stage is released.
 public struct LabClients: Sendable {
     private var clients: [NodeName: NodeClient] = [:]
 
     /// - Parameter timeout: nil keeps the timeout of each endpoint.
     public init(_ lab: Lab, timeout: Duration?) {
-        for node in lab.nodes {
-            let client = NodeClient(socketPath: node.apiSocket)
-            clients[node.name] = timeout.map(client.waiting) ?? client
-        }
+        for node in lab.nodes { clients[node.name] = timeout.map(node.client.waiting) ?? node.client }
     }
 
     public func client(of node: NodeName) throws -> NodeClient {
         guard let client = clients[node] else { throw Unexpected("The lab has no node \(node).") }
         return client
     }
-
-    public func close() async { for client in clients.values { await client.close() } }
 }

@@ -1,5 +1,7 @@
 import Foundation
 import Lab
+import LabTesting
+import Processes
 import Testing
 
 /// What `Lab/check-tuples.sh` finds, and what it lets pass. Without the check these tuples show only as crashes of release builds.
@@ -29,7 +31,7 @@ struct CheckTuplesTests {
             ),
             (1, "Task { do { return (1, (name, CALL), 2) } catch { log(error) }; return (0, (name, nil), 0) }"),
         ])
-    func found(line: Int, source: String) throws { #expect(try check(source).contains(".swift:\(line): error: ")) }
+    func found(line: Int, source: String) async throws { #expect(try await check(source).contains(".swift:\(line): error: ")) }
 
     @Test(
         "What is right in a release build passes",
@@ -41,21 +43,14 @@ struct CheckTuplesTests {
             "group.addTask { (name, CALL) }",
             "// do { return (name, CALL) } catch { return (name, nil) }",
         ])
-    func passes(source: String) throws { #expect(try check(source).isEmpty) }
+    func passes(source: String) async throws { #expect(try await check(source).isEmpty) }
 
     /// - Returns: What the check says of a file with this text.
-    private func check(_ source: String) throws -> String {
-        let file = FileManager.default.temporaryDirectory.appending(path: "tuples-\(UUID()).swift")
-        defer { try? FileManager.default.removeItem(at: file) }
-        try source.replacing("CALL", with: Self.call).write(to: file, atomically: true, encoding: .utf8)
-        let (process, output) = (Process(), Pipe())
-        process.executableURL = URL(fileURLWithPath: try LabTools.find().scripts + "/check-tuples.sh")
-        process.arguments = [file.path]
-        process.standardOutput = output
-        try process.run()
-        let said = String(decoding: try output.fileHandleForReading.readToEnd() ?? Data(), as: UTF8.self)
-        process.waitUntilExit()
-        #expect(process.terminationStatus == (said.isEmpty ? 0 : 1))
-        return said
+    private func check(_ source: String) async throws -> String {
+        let file = TemporaryPath("tuples.swift")
+        try source.replacing("CALL", with: Self.call).write(toFile: file.path, atomically: true, encoding: .utf8)
+        let result = try await runProgram([LabTools.find().scripts + "/check-tuples.sh", file.path])
+        #expect(result.exitCode == (result.output.isEmpty ? 0 : 1))
+        return result.output
     }
 }

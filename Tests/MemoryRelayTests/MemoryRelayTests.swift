@@ -1,5 +1,6 @@
 import Foundation
 import SeededRandom
+import TestSupport
 import Testing
 import UnixSockets
 
@@ -11,33 +12,14 @@ struct MemoryRelayTests {
         var random = SeededGenerator(seed: seed)
         return (0..<count / 8).flatMap { _ in withUnsafeBytes(of: random.next()) { Array($0) } }
     }
-    private static func write(_ bytes: ArraySlice<UInt8>, to socket: Int32) {
-        var rest = bytes
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }
-            guard count > 0 else { return }
-            rest = rest.dropFirst(count)
-        }
-    }
-    /// Until that many are there, or the end.
-    private static func read(_ count: Int, from socket: Int32) -> [UInt8] {
-        var all: [UInt8] = []
-        var buffer = [UInt8](repeating: 0, count: 100_000)
-        while all.count < count {
-            let got = recv(socket, &buffer, min(buffer.count, count - all.count), 0)
-            guard got > 0 else { break }
-            all += buffer[..<got]
-        }
-        return all
-    }
 
     /// Expects that two bytes and then the end of the stream arrive, and closes both sockets.
     private static func transfer(from source: Int32, through stand: RelayStand) throws {
-        write([6, 7], to: source)
+        sendAll([6, 7], to: source)
         let destination = try #require(try stand.arrival())
-        #expect(read(2, from: destination) == [6, 7])
+        #expect(receiveAll(2, from: destination) == [6, 7])
         close(source)
-        #expect(read(1, from: destination).isEmpty)
+        #expect(receiveAll(1, from: destination).isEmpty)
         close(destination)
     }
 
@@ -52,18 +34,18 @@ struct MemoryRelayTests {
             var sent = 0
             // As a QEMU does: many small pieces, and large ones.
             for size in [1, 40, 17_000, 300_000, 3] {
-                Self.write(memory[sent..<sent + size], to: source)
+                sendAll(memory[sent..<sent + size], to: source)
                 sent += size
             }
-            Self.write(memory[sent...], to: source)
+            sendAll(memory[sent...], to: source)
         }
         let destination = try #require(try stand.arrival())
         // Nobody reads the answer yet, and the memory arrives all the same.
-        Thread.detachNewThread { Self.write(answer[...], to: destination) }
-        #expect(Self.read(memory.count, from: destination) == memory)
-        #expect(Self.read(answer.count, from: source) == answer)
+        Thread.detachNewThread { sendAll(answer[...], to: destination) }
+        #expect(receiveAll(memory.count, from: destination) == memory)
+        #expect(receiveAll(answer.count, from: source) == answer)
         close(destination)
-        #expect(Self.read(1, from: source).isEmpty)
+        #expect(receiveAll(1, from: source).isEmpty)
         close(source)
         let sent = try #require(sender.result()).get()
         let received = try #require(receiver.result()).get()
@@ -85,10 +67,10 @@ struct MemoryRelayTests {
     func earlySender() throws {
         let stand = try RelayStand()
         let (sender, service, path) = try stand.sendOnRequest()
-        for part in ["127.0.0.1 ", "\(stand.port)\n"] { Self.write(Array(part.utf8)[...], to: service) }
+        for part in ["127.0.0.1 ", "\(stand.port)\n"] { sendAll(part.utf8, to: service) }
         #expect(!isReady(service, for: POLLIN, until: .now + .milliseconds(50)))
         let receiver = try stand.receive()
-        #expect(Self.read(1, from: service) == [1])
+        #expect(receiveAll(1, from: service) == [1])
         close(service)
         let source = try UnixSocket.open(path)
         try Self.transfer(from: source, through: stand)
@@ -102,7 +84,7 @@ struct MemoryRelayTests {
     func abandonedSender(request: String) throws {
         let stand = try RelayStand()
         let (sender, service, _) = try stand.sendOnRequest()
-        Self.write(Array(request.utf8)[...], to: service)
+        sendAll(request.utf8, to: service)
         close(service)
         #expect(sender.result() == .failure(.noDestination))
     }
@@ -129,18 +111,18 @@ struct MemoryRelayTests {
         let (refused, source) =
             try stranger.migration.map { try stand.send(migration: $0) }
             ?? stand.send(as: stranger.node, of: stranger.cluster, to: stranger.peer)
-        Self.write([1, 2, 3], to: source)
+        sendAll([1, 2, 3], to: source)
         let ending = try #require(refused.result())
         #expect(throws: RelayError.self) { try ending.get() }
         #expect(try stand.arrival(within: .milliseconds(50)) == nil)
         close(source)
         // Whom it waits for gets through afterwards.
         let (sender, expected) = try stand.send()
-        Self.write([4, 5], to: expected)
+        sendAll([4, 5], to: expected)
         let destination = try #require(try stand.arrival())
-        #expect(Self.read(2, from: destination) == [4, 5])
+        #expect(receiveAll(2, from: destination) == [4, 5])
         close(expected)
-        #expect(Self.read(1, from: destination).isEmpty)
+        #expect(receiveAll(1, from: destination).isEmpty)
         close(destination)
         #expect(sender.result() != nil && receiver.result() != nil)
     }
@@ -153,12 +135,12 @@ struct MemoryRelayTests {
         let memory = Self.bytes(1 << 20, seed: 3)
         Thread.detachNewThread {
             // For ever, as far as this test is concerned.
-            for _ in 0..<10_000 { Self.write(memory[...], to: source) }
+            for _ in 0..<10_000 { sendAll(memory[...], to: source) }
         }
         let destination = try #require(try stand.arrival())
-        #expect(Self.read(100_000, from: destination).count == 100_000)
+        #expect(receiveAll(100_000, from: destination).count == 100_000)
         close(destination)
-        #expect(Self.read(1, from: source).isEmpty)
+        #expect(receiveAll(1, from: source).isEmpty)
         #expect(sender.result() != nil && receiver.result() != nil)
         close(source)
     }

@@ -80,7 +80,7 @@ struct MemoryStreamTests {
         for (from, to) in [("node-cert.pem", "server-cert.pem"), ("node-key.pem", "server-key.pem")] {
             try replace("\(folder.path)/qemu/\(to)", with: String(contentsOfFile: folder.path + "/" + from, encoding: .utf8))
         }
-        #expect(throws: PausedQEMU.Failure.self) {
+        #expect(throws: Unexpected.self) {
             let machine = try PausedQEMU(folder: folder.path, isServer: true)
             machine.end()
         }
@@ -89,10 +89,6 @@ struct MemoryStreamTests {
 
 /// A QEMU whose machine does not run, with its monitor on standard input and output.
 final class PausedQEMU {
-    struct Failure: Error, CustomStringConvertible {
-        var description: String
-    }
-
     private let process = Process()
     private let input = Pipe()
     private let output = Pipe()
@@ -130,7 +126,7 @@ final class PausedQEMU {
         try input.fileHandleForWriting.write(contentsOf: JSONSerialization.data(withJSONObject: request) + Data("\n".utf8))
         while true {
             let reply = try JSONSerialization.jsonObject(with: line(within: 10)) as? [String: Any] ?? [:]
-            if let error = reply["error"] as? [String: Any] { throw Failure(description: "\(command): \(error["desc"] ?? "")") }
+            if let error = reply["error"] as? [String: Any] { throw Unexpected("\(command): \(error["desc"] ?? "")") }
             if let result = reply["return"] { return result as? [String: Any] ?? [:] }
         }
     }
@@ -144,10 +140,10 @@ final class PausedQEMU {
                 return line
             }
             var ready = pollfd(fd: output.fileHandleForReading.fileDescriptor, events: Int16(POLLIN), revents: 0)
-            guard poll(&ready, 1, 200) >= 0, Date() < deadline else { throw Failure(description: "QEMU does not answer") }
+            guard poll(&ready, 1, 200) >= 0, Date() < deadline else { throw Unexpected("QEMU does not answer") }
             guard ready.revents != 0 else { continue }
             let data = output.fileHandleForReading.availableData
-            guard !data.isEmpty else { throw Failure(description: "QEMU ended") }
+            guard !data.isEmpty else { throw Unexpected("QEMU ended") }
             received += data
         }
     }

@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import TestSupport
 
@@ -30,47 +31,39 @@ enum CommandRun {
         _ program: String, _ arguments: [String], environment: [String: String] = [:], input: String = "",
         interruptAfter marks: [String] = []
     ) async -> (status: Int32, output: String, errors: String) {
-        await withCheckedContinuation { continuation in
-            // A thread of its own: waiting for a process on those that run tasks would stop the server that it talks to.
-            Thread {
-                let process = Process()
-                process.executableURL = URL(fileURLWithPath: program)
-                process.arguments = arguments
-                process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
-                let (output, errors, stdin) = (Pipe(), Pipe(), Pipe())
-                process.standardOutput = output
-                process.standardError = errors
-                process.standardInput = stdin
-                do { try process.run() } catch {
-                    continuation.resume(returning: (-1, "", "\(program): \(error)"))
-                    return
+        // A thread of its own: waiting for a process on those that run tasks would stop the server that it talks to.
+        await onOwnThread("command") {
+            let process = Process()
+            process.executableURL = URL(fileURLWithPath: program)
+            process.arguments = arguments
+            process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
+            let (output, errors, stdin) = (Pipe(), Pipe(), Pipe())
+            process.standardOutput = output
+            process.standardError = errors
+            process.standardInput = stdin
+            do { try process.run() } catch { return (-1, "", "\(program): \(error)") }
+            // A program that does not end fails its test, and holds nothing up.
+            let (last, id) = (DispatchSource.makeTimerSource(), process.processIdentifier)
+            last.schedule(deadline: .now() + 90)
+            last.setEventHandler { kill(id, SIGKILL) }
+            last.resume()
+            defer { last.cancel() }
+            stdin.fileHandleForWriting.write(Data(input.utf8))
+            try? stdin.fileHandleForWriting.close()
+            // What our programs write fits into a pipe, so one may be read after the other.
+            var complaint = Data()
+            for mark in marks {
+                while !String(decoding: complaint, as: UTF8.self).contains(mark) {
+                    let more = errors.fileHandleForReading.availableData
+                    if more.isEmpty { break }
+                    complaint += more
                 }
-                // A program that does not end fails its test, and holds nothing up.
-                let (last, id) = (DispatchSource.makeTimerSource(), process.processIdentifier)
-                last.schedule(deadline: .now() + 90)
-                last.setEventHandler { kill(id, SIGKILL) }
-                last.resume()
-                defer { last.cancel() }
-                stdin.fileHandleForWriting.write(Data(input.utf8))
-                try? stdin.fileHandleForWriting.close()
-                // What our programs write fits into a pipe, so one may be read after the other.
-                var complaint = Data()
-                for mark in marks {
-                    while !String(decoding: complaint, as: UTF8.self).contains(mark) {
-                        let more = errors.fileHandleForReading.availableData
-                        if more.isEmpty { break }
-                        complaint += more
-                    }
-                    process.interrupt()
-                }
-                let text = output.fileHandleForReading.readDataToEndOfFile()
-                complaint += errors.fileHandleForReading.readDataToEndOfFile()
-                process.waitUntilExit()
-                continuation.resume(
-                    returning: (
-                        process.terminationStatus, String(decoding: text, as: UTF8.self), String(decoding: complaint, as: UTF8.self)
-                    ))
-            }.start()
+                process.interrupt()
+            }
+            let text = output.fileHandleForReading.readDataToEndOfFile()
+            complaint += errors.fileHandleForReading.readDataToEndOfFile()
+            process.waitUntilExit()
+            return (process.terminationStatus, String(decoding: text, as: UTF8.self), String(decoding: complaint, as: UTF8.self))
         }
     }
 }

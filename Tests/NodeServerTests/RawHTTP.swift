@@ -1,8 +1,7 @@
+import Executors
 import Foundation
-
-#if canImport(Glibc)
-import Glibc
-#endif
+import TestSupport
+import UnixSockets
 
 /// Bytes to a Unix socket and back, without any care for HTTP. Nothing waits longer than a few seconds.
 enum RawHTTP {
@@ -20,6 +19,7 @@ enum RawHTTP {
         return await connection.readAll()
     }
 
+    /// Its calls block on threads of their own. On the threads that run tasks, they would stop the server too.
     final class Connection: Sendable {
         private let descriptor: CInt
         init(_ socketPath: String, seconds: Int = 5) throws {
@@ -27,63 +27,34 @@ enum RawHTTP {
             var timeout = timeval(tv_sec: seconds, tv_usec: 0)
             setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
             setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &timeout, socklen_t(MemoryLayout<timeval>.size))
-            var address = sockaddr_un()
-            address.sun_family = sa_family_t(AF_UNIX)
-            withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: socketPath.utf8) }
-            let code = withUnsafePointer(to: &address) { pointer in
-                pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                    connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_un>.size))
-                }
-            }
-            if code != 0 { throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EIO) }
+            guard UnixSocket.connect(descriptor, to: socketPath) else { throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EIO) }
         }
         deinit { close(descriptor) }
 
         /// - Returns: false when the server no longer takes bytes.
         @discardableResult func send(_ text: String) async -> Bool { await send(Array(text.utf8)) }
-        @discardableResult func send(_ bytes: [UInt8]) async -> Bool { await Self.apart { self.sendBlocking(bytes) } }
-
-        private func sendBlocking(_ all: [UInt8]) -> Bool {
-            var bytes = all[...]
-            while !bytes.isEmpty {
-                let count = bytes.withUnsafeBytes { Glibc.send(descriptor, $0.baseAddress, $0.count, CInt(MSG_NOSIGNAL)) }
-                if count <= 0 { return false }
-                bytes = bytes.dropFirst(count)
-            }
-            return true
+        @discardableResult func send(_ bytes: [UInt8]) async -> Bool {
+            await onOwnThread("raw-http") { sendAll(bytes, to: self.descriptor) }
         }
+
         func endSending() { shutdown(descriptor, CInt(SHUT_WR)) }
 
-        private func readSome() -> String? { readSome(upTo: 65_536).map { String(decoding: $0, as: UTF8.self) } }
-        private func readSome(upTo most: Int) -> [UInt8]? {
-            var buffer = [UInt8](repeating: 0, count: most)
+        private func readSome() -> String? {
+            var buffer = [UInt8](repeating: 0, count: 65_536)
             let count = recv(descriptor, &buffer, buffer.count, 0)
-            return count > 0 ? Array(buffer[..<count]) : nil
+            return count > 0 ? String(decoding: buffer[..<count], as: UTF8.self) : nil
         }
         /// So many bytes; fewer when the server closes or falls silent.
-        func read(_ count: Int) async -> [UInt8] {
-            await Self.apart {
-                var bytes: [UInt8] = []
-                while bytes.count < count, let more = self.readSome(upTo: count - bytes.count) { bytes += more }
-                return bytes
-            }
-        }
+        func read(_ count: Int) async -> [UInt8] { await onOwnThread("raw-http") { receiveAll(count, from: self.descriptor) } }
         /// Everything until the server closes or falls silent, or until `mark` has come.
         func readAll(until mark: String? = nil) async -> String {
-            await Self.apart {
+            await onOwnThread("raw-http") {
                 var text = ""
                 while let more = self.readSome() {
                     text += more
                     if let mark, text.contains(mark) { break }
                 }
                 return text
-            }
-        }
-
-        /// Blocking calls on the threads that run tasks would stop the server, which runs on them too.
-        private static func apart<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
-            await withCheckedContinuation { continuation in
-                Thread { continuation.resume(returning: work()) }.start()
             }
         }
     }

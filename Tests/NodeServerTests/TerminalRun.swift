@@ -1,3 +1,4 @@
+import Executors
 import Foundation
 import TestSupport
 
@@ -15,9 +16,7 @@ enum TerminalRun {
     static func apus(
         _ arguments: [String], socket: String, columns: UInt16 = 80, redirected: Set<CInt> = [], _ steps: [Step]
     ) async -> (status: Int32, text: String, done: Int) {
-        await withCheckedContinuation { continuation in
-            Thread { continuation.resume(returning: run(arguments, socket, columns, redirected, steps)) }.start()
-        }
+        await onOwnThread("terminal") { run(arguments, socket, columns, redirected, steps) }
     }
 
     private static func run(

@@ -47,9 +47,8 @@ struct ConfigurationTests {
         "The accelerator and vhost-net can be set",
         arguments: [("", AccelerationSetting.auto, true), ("acceleration: KVM\nvhostNet: no", .kvm, false)])
     func acceleration(lines: String, acceleration: AccelerationSetting, vhostNet: Bool) throws {
-        let file = FileManager.default.temporaryDirectory.appending(path: "apus-node-\(UUID()).yaml")
-        try Data((Self.good + lines).utf8).write(to: file)
-        defer { try? FileManager.default.removeItem(at: file) }
+        let file = TemporaryPath("node.yaml")
+        try Data((Self.good + lines).utf8).write(to: URL(filePath: file.path))
         guard case .local(let settings) = try NodeConfigurationFile.load(file.path) else {
             Issue.record("the file was read as a fixed list of nodes")
             return
@@ -84,8 +83,7 @@ struct ConfigurationTests {
     }
 
     @Test("A setting without effect causes a warning, and the file still loads") func warnings() throws {
-        let file = FileManager.default.temporaryDirectory.appending(path: "apus-node-\(UUID()).yaml")
-        defer { try? FileManager.default.removeItem(at: file) }
+        let file = TemporaryPath("node.yaml")
         let san = "san:\n  portal: a\n  target: b\n  initiator: c\n"
         let unknown = "is an unknown key and is ignored."
         let noCHAP = "is missing, so CHAP is disabled. Set both san.user and san.secretFile, or neither."
@@ -102,7 +100,7 @@ struct ConfigurationTests {
             ],
         ]
         for (lines, expected) in cases {
-            try Data((Self.good + lines).utf8).write(to: file)
+            try Data((Self.good + lines).utf8).write(to: URL(filePath: file.path))
             let found = try NodeConfigurationFile.warnings(for: NodeConfigurationFile.load(file.path), at: file.path)
             #expect(found == expected, "\(lines)")
         }

@@ -2,6 +2,7 @@ import ClusterModel
 import Crypto
 import Foundation
 import OpenIDConnect
+import TestSupport
 import Testing
 
 /// Signs in at an HTTP server on loopback that responds with prepared documents.
@@ -26,12 +27,10 @@ struct IdentityProviderTests {
     private func signIn(
         offering offered: [String] = [], scopes: [String]? = nil, claims: [String: Any] = [:], userInfo: [String: Any] = ["sub": "7"]
     ) async throws -> (address: String, identity: ProvenIdentity) {
-        let directory = FileManager.default.temporaryDirectory.appending(path: "apus-oidc-\(UUID())")
-        try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(at: directory) }
+        let directory = try TemporaryPath.directory("oidc")
         let (process, output) = (Process(), Pipe())
         (process.executableURL, process.arguments) = (URL(filePath: "/usr/bin/python3"), ["-c", Self.server])
-        (process.currentDirectoryURL, process.standardOutput) = (directory, output)
+        (process.currentDirectoryURL, process.standardOutput) = (URL(filePath: directory.path), output)
         try process.run()
         defer { kill(process.processIdentifier, SIGKILL) }
         let issuer = "http://127.0.0.1:" + String(decoding: output.fileHandleForReading.availableData, as: UTF8.self)
@@ -49,7 +48,7 @@ struct IdentityProviderTests {
             "keys": ["keys": [["kty": "EC", "crv": "P-256", "x": point.prefix(32).base64URL, "y": point.suffix(32).base64URL]]],
         ]
         for (name, document) in documents {
-            try JSONSerialization.data(withJSONObject: document).write(to: directory.appending(path: name))
+            try JSONSerialization.data(withJSONObject: document).write(to: URL(filePath: directory.path).appending(path: name))
         }
         var settings = SignOnProvider(issuer: issuer, client: "apus", secret: nil, groups: [])
         settings.scopes = scopes

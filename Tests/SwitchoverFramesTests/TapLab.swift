@@ -9,21 +9,15 @@ import Testing
 struct TapLab: Sendable {
     let namespace: String
 
-    struct Failure: Error, CustomStringConvertible {
-        var description: String
-    }
-
     /// Makes the namespace, runs `body` and removes the namespace whatever happened.
     static func with(_ body: (TapLab) async throws -> Void) async throws {
         let lab = TapLab(namespace: "apus-frames-\(getpid())-\(UInt16.random(in: 0 ... .max))")
-        let result: Result<Void, any Error>
-        do {
+        try await withCleanup {
             try await lab.build()
             try await body(lab)
-            result = .success(())
-        } catch { result = .failure(error) }
-        try await ip("netns", "del", lab.namespace)
-        try result.get()
+        } cleanup: {
+            try await ip("netns", "del", lab.namespace)
+        }
     }
 
     private func build() async throws {
@@ -57,11 +51,11 @@ struct TapLab: Sendable {
                 Result {
                     // The C library's header hides setns(2) from Swift, the library has it.
                     typealias SetNamespace = @convention(c) (Int32, Int32) -> Int32
-                    guard let symbol = dlsym(nil, "setns") else { throw Failure(description: "no setns in the C library") }
+                    guard let symbol = dlsym(nil, "setns") else { throw Unexpected("no setns in the C library") }
                     let file = open(path, O_RDONLY | O_CLOEXEC)
                     defer { close(file) }
                     guard unsafeBitCast(symbol, to: SetNamespace.self)(file, 0x4000_0000) == 0 else {
-                        throw Failure(description: "setns \(path): \(String(cString: strerror(errno)))")
+                        throw Unexpected("setns \(path): \(String(cString: strerror(errno)))")
                     }
                     return try body()
                 })
@@ -79,7 +73,7 @@ struct TapLab: Sendable {
             done.signal()
         }
         func wait() throws -> Value {
-            guard done.wait(timeout: .now() + 20) == .success, let result else { throw Failure(description: "the thread did not answer") }
+            guard done.wait(timeout: .now() + 20) == .success, let result else { throw Unexpected("the thread did not answer") }
             return try result.get()
         }
     }
@@ -125,7 +119,7 @@ final class Wire: Sendable {
 
     func send(_ frame: [UInt8], header: [UInt8] = plainHeader) throws {
         let answer = socket.send(header + frame)
-        guard answer == 0 else { throw TapLab.Failure(description: "send: \(String(cString: strerror(-answer)))") }
+        guard answer == 0 else { throw Unexpected("send: \(String(cString: strerror(-answer)))") }
     }
 }
 
@@ -135,7 +129,7 @@ final class Tap: Sendable {
 
     init(name: String, isMultiqueue: Bool = false) throws {
         file = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC)
-        guard file >= 0 else { throw TapLab.Failure(description: "/dev/net/tun: \(String(cString: strerror(errno)))") }
+        guard file >= 0 else { throw Unexpected("/dev/net/tun: \(String(cString: strerror(errno)))") }
         // struct ifreq: 16 bytes of name, then flags IFF_TAP, IFF_NO_PI, IFF_VNET_HDR, IFF_MULTI_QUEUE (linux/if_tun.h).
         var request = [UInt8](repeating: 0, count: 40)
         request.replaceSubrange(0..<name.utf8.count, with: name.utf8)
@@ -143,12 +137,12 @@ final class Tap: Sendable {
         request[17] = 0x10 | 0x40 | (isMultiqueue ? 0x01 : 0)
         guard ioctl(file, 0x4004_54ca, &request) == 0 else {
             close(file)
-            throw TapLab.Failure(description: "TUNSETIFF \(name): \(String(cString: strerror(errno)))")
+            throw Unexpected("TUNSETIFF \(name): \(String(cString: strerror(errno)))")
         }
         // TUNSETOFFLOAD: checksum, TSO for IPv4 and IPv6, as a Linux guest asks for. The argument is the value itself.
         guard ioctl(file, 0x4004_54d0, UnsafeMutableRawPointer(bitPattern: 0x7)!) == 0 else {
             close(file)
-            throw TapLab.Failure(description: "TUNSETOFFLOAD \(name): \(String(cString: strerror(errno)))")
+            throw Unexpected("TUNSETOFFLOAD \(name): \(String(cString: strerror(errno)))")
         }
     }
     deinit { close(file) }
@@ -177,7 +171,7 @@ final class Tap: Sendable {
     func send(_ frame: [UInt8]) throws {
         let bytes = plainHeader + frame
         guard write(file, bytes, bytes.count) == bytes.count else {
-            throw TapLab.Failure(description: "write to tap: \(String(cString: strerror(errno)))")
+            throw Unexpected("write to tap: \(String(cString: strerror(errno)))")
         }
     }
 }

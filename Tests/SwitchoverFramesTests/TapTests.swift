@@ -6,6 +6,11 @@ import Testing
 /// Goal: on real taps, the kernel does what the recorder and the injector count on. Needs root; fails, not skips, without it.
 @Suite("Frames on real taps", .serialized, .timeLimit(.minutes(1)))
 struct TapTests {
+    /// Runs a test with the guest's old and new tap, the outside network, a recorder on the old tap and an injector on the new one.
+    private func withSwitchover(_ body: (TapLab, Tap, Tap, Wire, FrameRecorder, FrameInjector) async throws -> Void) async throws {
+        try await TapLab.with { try await body($0, $0.tap("source"), $0.tap("destination"), $0.outside(), $0.recorder(), $0.injector()) }
+    }
+
     @Test("What the guest must get is recorded: in order, each once, in time") func recorded() async throws {
         try await TapLab.with { lab in
             let tap = try lab.tap("source")
@@ -81,12 +86,7 @@ struct TapTests {
 
     @Test("VLAN tags survive: the kernel takes them out, the guest gets them back", arguments: [UInt16(5), 0x6fff])
     func vlan(control: UInt16) async throws {
-        try await TapLab.with { lab in
-            let old = try lab.tap("source")
-            let new = try lab.tap("destination")
-            let wire = try lab.outside()
-            let recorder = try await lab.recorder()
-            let injector = try lab.injector()
+        try await withSwitchover { _, old, new, wire, recorder, injector in
             let tag: [UInt8] = [0x81, 0x00, UInt8(control >> 8), UInt8(control & 0xff)]
             // Full length: the tag makes it longer than the MTU, which the tap must take.
             for (index, length) in [60, 1_514].enumerated() {
@@ -107,12 +107,7 @@ struct TapTests {
 
     @Test("A TCP frame of many segments, its checksum still open, crosses in one piece", arguments: [false, true])
     func largeSegments(isTagged: Bool) async throws {
-        try await TapLab.with { lab in
-            let old = try lab.tap("source")
-            let new = try lab.tap("destination")
-            let wire = try lab.outside()
-            let recorder = try await lab.recorder()
-            let injector = try lab.injector()
+        try await withSwitchover { _, old, new, wire, recorder, injector in
             let payload = 20_000
             let total = UInt16(40 + payload)
             var ip: [UInt8] = [0x45, 0, UInt8(total >> 8), UInt8(total & 0xff), 0, 1, 0x40, 0, 64, 6, 0, 0, 10, 9, 0, 1, 10, 9, 0, 2]
@@ -201,12 +196,7 @@ struct TapTests {
     }
 
     @Test("Broadcast and multicast come once, though both taps get them") func groupsOnce() async throws {
-        try await TapLab.with { lab in
-            let old = try lab.tap("source")
-            let new = try lab.tap("destination")
-            let wire = try lab.outside()
-            let recorder = try await lab.recorder()
-            let injector = try lab.injector()
+        try await withSwitchover { _, old, new, wire, recorder, injector in
             let cut = currentMicroseconds()
             // Before the new tap was up only the old one gets it; the same content comes again afterwards.
             try wire.send(frame(to: broadcast, number: 1))
@@ -308,12 +298,7 @@ struct TapTests {
     /// Method: two readers behave as QEMU does: the old one stops, having lost the two frames it took last; the new one loses the first.
     @Test("A numbered stream survives the switchover: nothing lost, and nothing repeated that was not in doubt", arguments: [0, 1, 2])
     func stream(lost: Int) async throws {
-        try await TapLab.with { lab in
-            let old = try lab.tap("source")
-            let new = try lab.tap("destination")
-            let wire = try lab.outside()
-            let recorder = try await lab.recorder()
-            let injector = try lab.injector()
+        try await withSwitchover { _, old, new, wire, recorder, injector in
             // The bridge learns where the guest is.
             try old.send(frame(to: peer, from: guest))
             let sender = Task.detached {

@@ -38,10 +38,9 @@ struct CloudImageTests {
             "ssh", "-i", key, "-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-o", "ConnectTimeout=5",
             "-o", "BatchMode=yes", "debian@" + Self.address,
         ]
-        let isIn = try await eventually(within: 600, every: 3_000) {
+        try await machine.waitUntil(within: 600, every: 3_000, "Nobody can log in.") {
             try await stage.lab.client.exec(ssh + ["true"], seconds: 30).isSuccess
         }
-        if !isIn { throw MissedDeadline("Nobody can log in. \(await machine.story())") }
         #expect(try await run(ssh + ["hostname"]).trimmingCharacters(in: .whitespacesAndNewlines) == machine.name.rawValue)
         try await machine.delete()
     }

@@ -70,11 +70,10 @@ struct WindowsTests {
         // A node that fails during a migration can leave the header's entry for a volatile state that is incomplete.
         try await withTPMState(of: machine, at: 24) { try $0.write(contentsOf: [0, 0, 1, 0, 0, 0x20, 0, 0, 0, 0x20, 0, 0] as [UInt8]) }
         try await stage.node(n2).powerOff()
-        let isElsewhere = try await eventually(within: 90) {
+        try await machine.waitUntil(within: 90, "It does not run elsewhere.") {
             let status = await machine.seen(from: n1)
             return status?.owner == n1 && status?.state == .running
         }
-        if !isElsewhere { throw MissedDeadline("It does not run elsewhere. \(await machine.story())") }
         try await awaitBoot(of: machine, on: n1)
         #expect(try await machine.run(Self.readSpace, on: n1).hasPrefix("80010000003e00000000"))
         let read = Self.readSpace.replacing("\\x50\\x00\\x01", with: "\\x50\\x00\\x02")

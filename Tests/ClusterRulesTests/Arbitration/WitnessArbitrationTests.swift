@@ -23,6 +23,24 @@ struct WitnessArbitrationTests {
         var events: [ArbitrationEvent] = []
         var isDiskGone = false
 
+        /// Node 1, some time after it has formed a ring with node 2 at a witness that has no holder.
+        static func holder(after time: Duration) throws -> Bench {
+            var bench = try Bench()
+            bench.ring(1, 1, 2)
+            bench.wait(time)
+            return bench
+        }
+
+        /// Node 2, some time after it has formed a ring with node 1, which holds the witness.
+        static func besideHolder(after time: Duration) throws -> Bench {
+            var bench = try Bench(node: 2)
+            bench.holder = try bench.key(1)
+            try bench.other(1, claims: true, isLiving: true)
+            bench.ring(1, 1, 2)
+            bench.wait(time)
+            return bench
+        }
+
         init(node: UInt16 = 1, of count: UInt16 = 2, mode: ArbitrationMode = .majority) throws {
             let ids = (1...count).compactMap(NodeID.init(rawValue:))
             machine = WitnessArbitration(
@@ -99,9 +117,7 @@ struct WitnessArbitrationTests {
 
     @Test("Everybody there and nobody holds it: the lowest node takes it at once, and votes")
     func coldStart() throws {
-        var bench = try Bench()
-        bench.ring(1, 1, 2)
-        bench.wait(.milliseconds(100))
+        let bench = try Bench.holder(after: .milliseconds(100))
         #expect(bench.operations == [.openSession, .register, .reserve])
         #expect(bench.isVoting && bench.machine.isHolder(at: bench.now))
         var second = try Bench(node: 2)
@@ -124,11 +140,7 @@ struct WitnessArbitrationTests {
 
     @Test("A holder that lives behind the cut is left alone; the vote is held back, then it is no")
     func livingHolder() throws {
-        var bench = try Bench(node: 2)
-        bench.holder = try bench.key(1)
-        try bench.other(1, claims: true, isLiving: true)
-        bench.ring(1, 1, 2)
-        bench.wait(.seconds(3))
+        var bench = try Bench.besideHolder(after: .seconds(3))
         #expect(bench.isVoting)
         bench.ring(2, 2)
         let before = bench.votes.count
@@ -143,9 +155,7 @@ struct WitnessArbitrationTests {
 
     @Test("A holder that is in no ring any more lets the witness go, unless a ring comes back in time", arguments: [1_500, 2_500])
     func holderWithoutRing(milliseconds: Int) throws {
-        var bench = try Bench()
-        bench.ring(1, 1, 2)
-        bench.wait(.seconds(3))
+        var bench = try Bench.holder(after: .seconds(3))
         #expect(bench.machine.isHolder(at: bench.now))
         bench.give(.ringGone)
         let before = bench.votes.count
@@ -160,11 +170,7 @@ struct WitnessArbitrationTests {
 
     @Test("A silent holder is preempted when it has been silent for long enough and the ring is old enough")
     func silentHolder() throws {
-        var bench = try Bench(node: 2)
-        bench.holder = try bench.key(1)
-        try bench.other(1, claims: true, isLiving: true)
-        bench.ring(1, 1, 2)
-        bench.wait(.seconds(3))
+        var bench = try Bench.besideHolder(after: .seconds(3))
         bench.living = []
         // Corosync needs this long to notice.
         bench.wait(.milliseconds(2_100))
@@ -216,9 +222,7 @@ struct WitnessArbitrationTests {
 
     @Test("The disk is gone: the vote ends with the lease; nobody else's reservation is believed without signs of life")
     func diskGone() throws {
-        var bench = try Bench()
-        bench.ring(1, 1, 2)
-        bench.wait(.seconds(2))
+        var bench = try Bench.holder(after: .seconds(2))
         #expect(bench.isVoting)
         bench.isDiskGone = true
         bench.wait(.milliseconds(2_100))
@@ -234,9 +238,7 @@ struct WitnessArbitrationTests {
 
     @Test("The target forgot the reservation: the holder restores it at once, and goes on voting")
     func restore() throws {
-        var bench = try Bench()
-        bench.ring(1, 1, 2)
-        bench.wait(.seconds(2))
+        var bench = try Bench.holder(after: .seconds(2))
         bench.ring(2, 1)
         bench.wait(.seconds(1))
         bench.holder = nil
@@ -247,9 +249,7 @@ struct WitnessArbitrationTests {
 
     @Test("Another node took it: no more votes from the next round on")
     func lost() throws {
-        var bench = try Bench()
-        bench.ring(1, 1, 2)
-        bench.wait(.seconds(2))
+        var bench = try Bench.holder(after: .seconds(2))
         bench.ring(2, 1)
         bench.wait(.seconds(1))
         bench.holder = try bench.key(2)
@@ -291,9 +291,7 @@ struct WitnessArbitrationTests {
 
     @Test("Maintenance: no vote, no heartbeat, and the reservation given back")
     func maintenance() throws {
-        var bench = try Bench()
-        bench.ring(1, 1, 2)
-        bench.wait(.seconds(2))
+        var bench = try Bench.holder(after: .seconds(2))
         bench.give(.mode(.maintenance))
         bench.wait(.seconds(2))
         #expect(bench.holder == nil && bench.votes.last == .no)
@@ -326,9 +324,7 @@ struct WitnessArbitrationTests {
 
     @Test("Each time of holding the witness has a number of its own, however short the time between")
     func tenures() throws {
-        var bench = try Bench()
-        bench.ring(1, 1, 2)
-        bench.wait(.seconds(3))
+        var bench = try Bench.holder(after: .seconds(3))
         #expect(bench.machine.isHolder(at: bench.now) && bench.machine.tenure == 1)
         bench.wait(.seconds(10))
         #expect(bench.machine.tenure == 1)

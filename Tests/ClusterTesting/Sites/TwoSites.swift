@@ -46,16 +46,12 @@ struct TwoSites: Sendable {
         try await TestLab.run(prefix: prefix) {
             let lab = try await TwoSiteLab.up(hq: describe(hq), dr: describe(dr), tools: .find())
             let sites = TwoSites(lab: lab, hq: TestSite(lab.hq), dr: TestSite(lab.dr))
-            try await withCleanup {
-                for site in lab.sites { try await prepare(site) }
-                async let second: Void = sites.dr.formCluster()
-                try await sites.hq.formCluster()
-                try await second
-                if let quota { try await lab.pair(quota: quota) }
-                try await test(sites)
-            } cleanup: {
-                for site in sites.all { await site.stage.close() }
-            }
+            for site in lab.sites { try await prepare(site) }
+            async let second: Void = sites.dr.formCluster()
+            try await sites.hq.formCluster()
+            try await second
+            if let quota { try await lab.pair(quota: quota) }
+            try await test(sites)
         }
     }
 

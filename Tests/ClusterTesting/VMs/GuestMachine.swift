@@ -158,8 +158,7 @@ extension GuestMachine {
 
     /// Waits until its guest has booted: on a machine with much else to do that takes a minute.
     func waitForGuest() async throws {
-        let writes = try await eventually(within: 120, every: 500) { try await journal().records > 0 }
-        if !writes { throw MissedDeadline("Its guest does not write. \(await story())") }
+        try await waitUntil(within: 120, every: 500, "Its guest does not write.") { try await journal().records > 0 }
     }
 
     /// Waits until the journal on the SAN has a record after `record`. The default limit allows for a boot.

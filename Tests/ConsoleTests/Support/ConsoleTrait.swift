@@ -61,7 +61,7 @@ extension LabNode {
     /// Adds the administrator of the tests. A cluster begins with the users of its first node.
     func addConsoleUser() async throws {
         let user = UserRequest(role: .administrator, password: Secret(ConsoleStage.password))
-        try await NodeClient(socketPath: apiSocket).call(Endpoints.setUser, ConsoleStage.user, body: user)
+        try await client.call(Endpoints.setUser, ConsoleStage.user, body: user)
     }
 
     /// Of the certificate that the console of a member shows: the SHA-256 of its public key, base64.

@@ -11,7 +11,7 @@ import SeededRandom
 @testable import Failover
 
 /// Cuts the power of a node of a ``DegradedCluster``, and runs the real failover coordinator on a random survivor.
-actor SimulatedFailover: LeaderLog, ClusterNodes, FencingDevices, StorageHeartbeats {
+actor SimulatedFailover: LeaderLog, FailoverOnlyNodes, FencingDevices, StorageHeartbeats {
     private static let timeLimit = Duration.seconds(90)
 
     private let clock = TestClock()
@@ -90,15 +90,7 @@ actor SimulatedFailover: LeaderLog, ClusterNodes, FencingDevices, StorageHeartbe
         DegradedCluster.volumes.allSatisfy { cluster.hosts[node]?.reaches($0) == true }
     }
 
-    private static let unused = APIError(.refused, "A failover does not send this request.")
-    func machines(on node: NodeName) throws(APIError) -> [VMStatus] { throw Self.unused }
-    func tasks(of node: NodeName) throws(APIError) -> [ClusterTask] { throw Self.unused }
-    func migrations(from node: NodeName) throws(APIError) -> [MigrationStatus] { throw Self.unused }
-    func waitForMigrations(_ ids: [UUID], from node: NodeName, within timeout: Duration) throws(APIError) { throw Self.unused }
-    func startMigration(_ order: MigrationOrder, on node: NodeName) throws(APIError) { throw Self.unused }
-    func hostUpdate(of node: NodeName) throws(APIError) -> HostUpdate { throw Self.unused }
-    func perform(_ work: HostWork, on node: NodeName) throws(APIError) { throw Self.unused }
-    func reserveVolumes() throws -> [String: String] { throw Self.unused }
+    func reserveVolumes() throws -> [String: String] { throw unsupported }
 
     // MARK: Devices
 

@@ -118,7 +118,7 @@ extension StormPorts: LeaderLog {
     func submit(_ command: ClusterCommand) async -> OrderOutcome { await order(command) }
 }
 
-extension StormPorts: ClusterNodes {
+extension StormPorts: FailoverOnlyNodes {
     func facts(of node: NodeName) async throws(APIError) -> NodeFacts {
         let site = await call { $0 }
         let peer = try peer(node, in: site)
@@ -141,14 +141,6 @@ extension StormPorts: ClusterNodes {
         }
         return peer
     }
-
-    func machines(on node: NodeName) throws(APIError) -> [VMStatus] { throw unsupported }
-    func tasks(of node: NodeName) throws(APIError) -> [ClusterTask] { throw unsupported }
-    func migrations(from node: NodeName) throws(APIError) -> [MigrationStatus] { throw unsupported }
-    func waitForMigrations(_ ids: [UUID], from node: NodeName, within timeout: Duration) throws(APIError) { throw unsupported }
-    func startMigration(_ order: MigrationOrder, on node: NodeName) throws(APIError) { throw unsupported }
-    func hostUpdate(of node: NodeName) throws(APIError) -> HostUpdate { throw unsupported }
-    func perform(_ work: HostWork, on node: NodeName) throws(APIError) { throw unsupported }
 }
 
 extension StormPorts: FencingDevices {

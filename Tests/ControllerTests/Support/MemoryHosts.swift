@@ -155,3 +155,16 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
         return false
     }
 }
+
+/// Nodes that answer only the requests of a failover.
+protocol FailoverOnlyNodes: ClusterNodes {}
+
+extension FailoverOnlyNodes {
+    func machines(on node: NodeName) throws(APIError) -> [VMStatus] { throw unsupported }
+    func tasks(of node: NodeName) throws(APIError) -> [ClusterTask] { throw unsupported }
+    func migrations(from node: NodeName) throws(APIError) -> [MigrationStatus] { throw unsupported }
+    func waitForMigrations(_ ids: [UUID], from node: NodeName, within timeout: Duration) throws(APIError) { throw unsupported }
+    func startMigration(_ order: MigrationOrder, on node: NodeName) throws(APIError) { throw unsupported }
+    func hostUpdate(of node: NodeName) throws(APIError) -> HostUpdate { throw unsupported }
+    func perform(_ work: HostWork, on node: NodeName) throws(APIError) { throw unsupported }
+}

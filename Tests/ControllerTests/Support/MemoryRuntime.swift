@@ -52,8 +52,6 @@ extension MemoryRuntime {
 
     // MARK: Migration, creation and deletion, which only the lab tests cover
 
-    var unsupported: APIError { APIError(.failed, "The in-memory node does not support this operation.") }
-
     func readToLeave(_ machine: VirtualMachine) throws -> OwnershipRecord { throw unsupported }
     func read(_ machine: VirtualMachine, orderedUnder epoch: UInt64) throws -> OwnershipRecord { throw unsupported }
     func read(_ machine: VirtualMachine, keptUnder epoch: UInt64?) -> OwnershipRecord? { nil }
@@ -70,3 +68,5 @@ extension MemoryRuntime {
     func retire(_ machine: VirtualMachine, requestedBy: String) throws { throw unsupported }
     func remove(_ machine: VirtualMachine, requestedBy: String) throws { throw unsupported }
 }
+
+let unsupported = APIError(.failed, "The in-memory node does not support this operation.")

@@ -38,7 +38,7 @@ final class Probe: Sendable {
         let bundle = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
         let candidates = [Bundle.main.bundlePath, (bundle as NSString).deletingLastPathComponent].map { $0 + "/CorosyncProbe" }
         guard let found = candidates.first(where: { FileManager.default.isExecutableFile(atPath: $0) }) else {
-            throw TestFailure("CorosyncProbe is not in \(candidates)")
+            throw Unexpected("CorosyncProbe is not in \(candidates)")
         }
         return found
     }
@@ -70,7 +70,7 @@ final class Probe: Sendable {
         let found = try await waitForValue(within: limit / .seconds(1), every: 5) { lines(after: mark).first(where: fits) }
         if let found { return found }
         let said = lines(after: mark).suffix(12).map { "\($0)" }.joined(separator: "\n")
-        throw TestFailure("no \(what) within \(limit). Since the mark:\n\(said)\n\(state.withLock { $0.junk })")
+        throw Unexpected("no \(what) within \(limit). Since the mark:\n\(said)\n\(state.withLock { $0.junk })")
     }
 
     /// Gives a command without waiting for its reply.
@@ -88,7 +88,7 @@ final class Probe: Sendable {
     @discardableResult
     func ask(_ command: String, within limit: Duration = .seconds(30)) async throws -> ProbeLine {
         let reply = try await reply(command, within: limit)
-        guard reply.ok == true else { throw TestFailure("\(command): \(reply.error ?? "no error told")") }
+        guard reply.ok == true else { throw Unexpected("\(command): \(reply.error ?? "no error told")") }
         return reply
     }
 
@@ -97,9 +97,4 @@ final class Probe: Sendable {
         try? input.close()
         kill()
     }
-}
-
-struct TestFailure: Error, CustomStringConvertible {
-    var description: String
-    init(_ description: String) { self.description = description }
 }

@@ -28,7 +28,7 @@ struct QuorumNode {
             return last?.quorate == quorate && (total == nil || last?.total == total)
         }
         if isMet { return }
-        throw TestFailure(
+        throw Unexpected(
             "\(why): node \(number) should be quorate=\(quorate) total=\(total.map(String.init) ?? "any"), but is \(String(describing: last))"
         )
     }
@@ -39,7 +39,7 @@ struct QuorumNode {
             let info = try await probe.ask("info \(number)")
             return info.quorate == quorate ? nil : info
         }
-        if let changed { throw TestFailure("\(why): node \(number) changed: \(changed)") }
+        if let changed { throw Unexpected("\(why): node \(number) changed: \(changed)") }
     }
 
     /// Waits for a ring of exactly these nodes, told after the mark.

@@ -50,13 +50,13 @@ final class TestCluster: Sendable {
         } catch {
             let logs = cluster.logs()
             await cluster.remove()
-            throw TestFailure("\(error)\n\(logs)")
+            throw Unexpected("\(error)\n\(logs)")
         }
         await cluster.remove()
     }
 
     func node(_ number: Int) throws -> TestNode {
-        guard let node = running.withLock({ $0.nodes[number] }) else { throw TestFailure("there is no node \(number)") }
+        guard let node = running.withLock({ $0.nodes[number] }) else { throw Unexpected("there is no node \(number)") }
         return node
     }
 

@@ -2,6 +2,7 @@ import Corosync
 import Executors
 import Foundation
 import Synchronization
+import TestSupport
 
 /// One node: its namespaces, held by a sleeping process, its files, and its Corosync.
 final class TestNode: Sendable {
@@ -39,7 +40,7 @@ final class TestNode: Sendable {
             ["ip", "netns", "exec", space, "unshare", "-m", "--propagation", "private", "sh", "-c", mounts], record: folder + "/holder.pid")
         let (holder, ready) = (holder, folder + "/ready")
         await poll(within: .seconds(10), every: .milliseconds(5)) { access(ready, F_OK) == 0 || !holder.isRunning }
-        guard access(ready, F_OK) == 0 else { throw TestFailure("node \(number) got no namespaces") }
+        guard access(ready, F_OK) == 0 else { throw Unexpected("node \(number) got no namespaces") }
     }
 
     var logPath: String { folder + "/log/corosync.log" }

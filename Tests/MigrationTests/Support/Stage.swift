@@ -45,7 +45,6 @@ struct Stage: LabStage {
             try await lab.makeVolume()
             try await stage.machine.create(image: image)
             do { try await body(stage) } catch { Issue.record(error) }
-            await stage.clients.close()
         }
     }
 

@@ -2,6 +2,7 @@ import Foundation
 import Glibc
 import Logging
 import QMP
+import TestSupport
 import Testing
 import UnixSockets
 
@@ -96,14 +97,7 @@ final class FakeMonitor: Sendable {
         func send(_ text: String) throws { try send(Array(text.utf8)) }
         func line(_ text: String) throws { try send(text + "\r\n") }
 
-        func send(_ bytes: [UInt8]) throws {
-            var rest = bytes[...]
-            while !rest.isEmpty {
-                let count = rest.withUnsafeBytes { Glibc.send(descriptor, $0.baseAddress, $0.count, CInt(MSG_NOSIGNAL)) }
-                guard count > 0 else { throw Broken(what: "send") }
-                rest = rest.dropFirst(count)
-            }
-        }
+        func send(_ bytes: [UInt8]) throws { if !sendAll(bytes, to: descriptor) { throw Broken(what: "send") } }
 
         /// The next command: its name and id.
         func command() throws -> Command { try Command(received()) }

@@ -1,6 +1,7 @@
 import Foundation
 import Glibc
 import QMP
+import TestSupport
 import Testing
 
 /// A QEMU of this machine, without disks and display, for as long as a closure runs.
@@ -25,19 +26,13 @@ enum RealQEMU {
         process.terminationHandler = { _ in ending.finish() }
         try process.run()
         let processID = process.processIdentifier
-        func end() async {
+        return try await withCleanup {
+            let client = try await QMPClient.connect(to: path, within: .seconds(20), logger: quiet)
+            return try await body(Running(client: client, socketPath: path, processID: processID))
+        } cleanup: {
             kill(processID, SIGKILL)
             for await _ in ended {}
             unlink(path)
-        }
-        do {
-            let client = try await QMPClient.connect(to: path, within: .seconds(20), logger: quiet)
-            let result = try await body(Running(client: client, socketPath: path, processID: processID))
-            await end()
-            return result
-        } catch {
-            await end()
-            throw error
         }
     }
 }

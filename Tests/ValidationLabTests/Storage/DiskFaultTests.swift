@@ -11,9 +11,8 @@ extension ValidationLab {
         @Test("Good disks: every test of disks and shares runs, none fails, and nothing is left")
         func good() async throws {
             let stage = try ValidationStage.get()
-            let share = FileManager.default.temporaryDirectory.path(percentEncoded: false) + "apus-share-\(getpid())"
-            try FileManager.default.createDirectory(atPath: share, withIntermediateDirectories: true)
-            defer { try? FileManager.default.removeItem(atPath: share) }
+            let directory = try TemporaryPath.directory("share")
+            let share = directory.path
             // What is on a disk that only looks empty at its ends comes back.
             let treasure = Data((0..<65_536).map { UInt8(truncatingIfNeeded: $0 &* 31 &+ 7) })
             try await stage.breaking {

@@ -11,10 +11,9 @@ extension ValidationLab {
         func full() async throws {
             let stage = try ValidationStage.get()
             let node = try stage.node(ValidationStage.n2)
-            func inside(_ script: String) async throws { try await node.check(["sh", "-euc", script]) }
             try await stage.breaking {
                 // The same files, on a file system that has room for little more.
-                try await inside(
+                try await node.script(
                     """
                     mkdir -p /run/small
                     mount -t tmpfs -o size=24m small /run/small
@@ -23,7 +22,7 @@ extension ValidationLab {
                     """)
             } mending: {
                 // The service may have opened its load archive meanwhile, and keeps it open.
-                try await inside("umount --lazy /var/lib/apus; umount /run/small; rmdir /run/small")
+                try await node.script("umount --lazy /var/lib/apus; umount /run/small; rmdir /run/small")
             } _: {
                 let run = try await stage.validate("system/space")
                 let failures = try run.findings("system/space", .failure)

@@ -25,8 +25,6 @@ final class ValidationStage: LabStage {
         clients = LabClients(lab, timeout: .seconds(60))
     }
 
-    func close() async { await clients.close() }
-
     func client(of node: NodeName) throws -> NodeClient { try clients.client(of: node) }
     func disk(_ lun: Int) async throws -> DiskID { try await lab.diskID(lun: lun) }
 
@@ -35,19 +33,8 @@ final class ValidationStage: LabStage {
     /// - Parameters:
     ///   - tests: `storage/flush`, `network`, ...
     ///   - disks: Those that may be written to.
-    func validate(
-        _ tests: String..., disks: [DiskID] = [], shares: [String] = [], whileRunning: (ValidationStatus) async throws -> Void = { _ in }
-    ) async throws -> ValidationRun {
-        let first = try await start(tests, disks: disks, shares: shares)
-        let client = try client(of: Self.n1)
-        let end = ContinuousClock.now + patience
-        var last = first
-        while !last.isEnded {
-            try #require(ContinuousClock.now < end, "The validation has not ended after \(patience): \(last)")
-            try await whileRunning(last)
-            for try await status in try await client.follow(Endpoints.followValidation, first.id) { last = status }
-        }
-        return try await client.call(Endpoints.validationReport, first.id)
+    func validate(_ tests: String..., disks: [DiskID] = [], shares: [String] = []) async throws -> ValidationRun {
+        try await follow(start(tests, disks: disks, shares: shares), within: patience)
     }
 
     /// Begins a validation of both nodes at n1 and does not wait.

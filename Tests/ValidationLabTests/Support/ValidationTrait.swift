@@ -7,9 +7,7 @@ import Testing
 struct ValidationTrait: SuiteTrait, TestScoping {
     func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void) async throws {
         try await TestLab.run(prefix: labPrefix.own, nodes: 2) { lab in
-            let stage = ValidationStage(lab)
-            try await ValidationStage.$current.withValue(stage) { try await function() }
-            await stage.close()
+            try await ValidationStage.$current.withValue(ValidationStage(lab)) { try await function() }
         }
     }
 }
