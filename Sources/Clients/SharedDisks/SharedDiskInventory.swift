@@ -52,7 +52,7 @@ public struct SharedDiskInventory: Sendable {
         }
         if reported.unreachableCount > 0 {
             inventory.problems.append(
-                "\(transport.name) has \(reported.unreachableCount) LUN\(reported.unreachableCount == 1 ? "" : "s") that Apus cannot "
+                "\(transport.name) has \(counted(reported.unreachableCount, "LUN")) that Apus cannot "
                     + "reach, because it does not support addresses longer than two bytes. Assign LUN numbers up to "
                     + "\(LogicalUnitNumber.largest) on the storage array.")
         }

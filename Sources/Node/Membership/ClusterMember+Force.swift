@@ -79,7 +79,7 @@ extension ClusterMember {
             EventNote(
                 node: settings.node, severity: .error, cause: "Quorum was forced on another partition.",
                 sentence:
-                    "\(settings.name) discarded \(entries.count == 1 ? "1 change" : "\(entries.count) changes") that it had made "
+                    "\(settings.name) discarded \(counted(entries.count, "change")) that it had made "
                     + "without the other nodes (\(acknowledged) acknowledged): \(listed)."))
     }
 }

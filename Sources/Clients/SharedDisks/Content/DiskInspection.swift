@@ -111,7 +111,7 @@ struct DiskInspection: Sendable {
 
     private static func describe(_ table: PartitionTable) -> String {
         let count = table.partitions.count
-        return "GPT partition table with \(count) partition\(count == 1 ? "" : "s")"
+        return "GPT partition table with \(counted(count, "partition"))"
     }
 }
 

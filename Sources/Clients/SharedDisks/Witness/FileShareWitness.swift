@@ -61,7 +61,7 @@ public final class FileShareWitness: WitnessStore {
             let folder = ShareFolder(path: path)
             let content = try folder.names()
             guard content.isEmpty || force else {
-                throw .wouldDestroy(path, content: "\(content.count) file\(content.count == 1 ? "" : "s") such as \(content[0])")
+                throw .wouldDestroy(path, content: "\(counted(content.count, "file")) such as \(content[0])")
             }
             for name in content where isOurs(name) { try folder.remove(name) }
             for slot in 0..<2 {

@@ -122,7 +122,7 @@ public struct ClusterCreation: Sendable {
         do { choice = try FormationRules.witness(for: answers, choice: request.witness, force: request.force) } catch {
             throw APIError(.refused, error.description)
         }
-        await report("\(answers.count) \(answers.count == 1 ? "node" : "nodes") passed the compatibility check; \(choice)")
+        await report("\(counted(answers.count, "node")) passed the compatibility check; \(choice)")
 
         let (seed, credentials) = try found(answers.map(\.offer), witness: choice)
         let image = try founder.initialImage(of: seed)

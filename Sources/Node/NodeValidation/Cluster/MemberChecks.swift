@@ -52,7 +52,7 @@ enum MemberTests: TestFamily {
                     cure: "Check the cluster network of \(node): run `apus cluster status` on that node, and see the test network/udp."))
         }
         if quorum.model != quorum.recommended {
-            let count = "\(best.nodes.count) \(best.nodes.count == 1 ? "node" : "nodes")"
+            let count = counted(best.nodes.count, "node")
             findings.append(
                 ValidationFinding.warning(
                     .all, "The quorum model is \(quorum.model), but the recommended model for \(count) is \(quorum.recommended).",
@@ -164,7 +164,7 @@ enum MemberTests: TestFamily {
                     cure: "Find the cause of the failures with `apus events`. To end the quarantine now, run: apus node resume \(name)")
             }
             switch line.service {
-            case .active: return .pass(subject, "Up, \(line.votes) \(line.votes == 1 ? "vote" : "votes").")
+            case .active: return .pass(subject, "Up, \(counted(line.votes, "vote")).")
             case .draining: return .warning(subject, "\(name) is being drained.", cure: whileAtWork(name))
             case .paused:
                 return .warning(subject, "\(name) is paused: no VMs are placed on it.", cure: whileAtWork(name))
@@ -291,7 +291,7 @@ enum MemberTests: TestFamily {
             if left < soon {
                 return .warning(
                     subject,
-                    "The certificate of \(name) expires in \(days) \(days == 1 ? "day" : "days") and has not been renewed automatically.",
+                    "The certificate of \(name) expires in \(counted(days, "day")) and has not been renewed automatically.",
                     cure: renew)
             }
             return .pass(subject, "The certificate was issued by the cluster CA and is valid for \(days) more days.")
