@@ -90,9 +90,9 @@ struct SettingsTableTests {
 
     @Test("The tables in the manual match the settings")
     func manual() throws {
-        let sections = [("VM", Self.table.vm), ("Disks", Self.table.disk), ("Network adapters", Self.table.adapter)]
+        let sections = [("VM", Self.table.vm), ("Disk", Self.table.disk), ("Network adapter", Self.table.adapter)]
         let tables = (sections + [("cloud-init", Self.table.cloudInit)]).map { title, settings in
-            "### \(title)\n| Field | Value | Default | Level | Change applies | Description |\n|---|---|---|---|---|---|\n"
+            "### \(title) fields\n| Field | Value | Default | Level | Change applies | Description |\n|---|---|---|---|---|---|\n"
                 + settings.filter { $0.type != .state }.map(row).joined()
         }
         let page = Checkout.url("Docs/vm-definitions.md")

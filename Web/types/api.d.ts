@@ -13,12 +13,12 @@ type AdapterModel = 'virtio' | 'e1000e' | 'vmxnet3' | 'e1000'
 interface ApplyReport {
   notices: string[]  // Follow-up work for the user, such as pending restarts.
   remoteVMs?: Record<string, string>  // Site of each VM that was skipped because another site owns it, by VM name.
-  steps: ({ action: 'create' | 'update' | 'start' | 'stop' | 'restart' | 'delete', after?: string, before?: string, changes: string[], error?: string, kind: 'vm' | 'network' | 'backup-plan', name: string, outcome: 'planned' | 'done' | 'failed' | 'skipped', source?: string, summary: string })[]  // Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step fails.
+  steps: ({ action: 'create' | 'update' | 'start' | 'stop' | 'restart' | 'delete', after?: string, before?: string, changes: string[], error?: string, kind: 'vm' | 'network' | 'backup-plan', name: string, outcome: 'planned' | 'done' | 'failed' | 'skipped', source?: string, summary: string })[]  // The steps in the order of execution. Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step fails.
 }
 
 interface AuditReport {
-  records: { action: string, address?: string, node?: string, request: string, result: string, time: string, user: string }[]
-  warnings: string[]
+  records: { action: string, address?: string, node?: string, request: string, result: string, time: string, user: string }[]  // Newest first.
+  warnings: string[]  // Why records can be missing.
 }
 
 interface BackupKey {
@@ -27,7 +27,7 @@ interface BackupKey {
 }
 
 interface BackupPlan {
-  intervalMinutes?: number  // Minutes between runs: at least 15, and a divisor of a day. Absent for one run a day.
+  intervalMinutes?: number  // Minutes between runs, counted from minute: at least 15, and a divisor of a day. Absent for one run a day.
   isAppendOnly?: boolean  // True if the server does not allow nodes to delete data. The nodes then do not prune old backups.
   isVerified?: boolean  // If false, the backups are not verified by a weekly test boot.
   keep: { days: number, hours?: number, months: number, weeks: number, years: number }
@@ -41,18 +41,18 @@ interface BackupPlan {
 }
 
 interface BackupPlanPreview {
-  deleted: KeptBackup[]  // The backups that the next run would delete because of the change.
+  deleted: KeptBackup[]  // The backups that the next run would delete because of the change, oldest first.
   foreignCount: number  // Number of backups that other clusters created under the plan's name. They are not pruned.
 }
 
 interface BackupPlanStatus {
-  configurationBackedUpAt?: string
+  configurationBackedUpAt?: string  // Time of the last backup of the cluster configuration.
   configurationProblem?: string  // Why the last run did not back up the cluster configuration.
   machines: { backedUpAt?: string, isLate: boolean, name: string, problem?: string, unfrozen?: string, verificationProblem?: string, verifiedAt?: string }[]  // VMs that the plan currently includes.
-  nextAt?: string  // Start time of the next run.
+  nextAt?: string  // Start time of the next run. Absent while a run is in progress.
   plan: BackupPlan
-  repository?: RepositoryStatus
-  revision?: string
+  repository?: RepositoryStatus  // The plan's repository, with its warnings and its last check.
+  revision?: string  // Send it with a change, to protect against concurrent changes.
   run?: { beganAt: string, doneCount: number, endedAt?: string, leftCount: number, problem?: string }  // The run in progress, or the last run.
 }
 
@@ -69,20 +69,20 @@ interface BackupVerification {
 interface BalanceMove {
   from: string
   machine: string
-  reason: string
+  reason: string  // Why the VM is migrated.
   to: string
 }
 
 interface BalancingSettings {
   cpuPercent: number  // CPU use at which a node is overloaded, from 20 to 100. 100 ignores CPU use.
-  isEnabled: boolean
+  isEnabled: boolean  // Whether the leader migrates VMs off overloaded nodes.
   memoryPercent: number  // Committed memory at which a node is overloaded, from 20 to 100. 100 ignores memory.
   sustainedSeconds: number  // How long a node must be overloaded before a VM is migrated, from 30 to 3600.
 }
 
 interface BestNode {
-  node: string
-  reason: string
+  node: string  // The destination.
+  reason: string  // Why this node ranks first.
 }
 
 interface CDROMDrive {
@@ -100,21 +100,21 @@ interface ClusterChange {
   message?: string  // The result, or why the operation failed and what to do.
   outcome?: 'done' | 'failed'  // Absent while the operation is in progress.
   steps: { at: string, text: string }[]
-  subject: string  // Name of the affected cluster or node.
+  subject: string  // Name of the affected cluster or node. For a witness change, the requested witness.
 }
 
 interface ClusterEvent {
-  cause?: string
+  cause?: string  // Reason for the event, such as an error or the reason that an administrator gave.
   code?: string  // Stable identifier of the message, such as node-fenced. Absent in events from before configuration level 13.
   fields?: Record<string, string>  // Values that the message refers to, such as node, vm and reason.
-  id: number
+  id: number  // Sequence number, starting at 1.
   kind: 'cluster-created' | 'cluster-destroyed' | 'node-added' | 'node-evicted' | 'node-up' | 'node-stopped' | 'node-lost' | 'node-isolated' | 'node-fence-requested' | 'node-fenced' | 'node-confirmed-off' | 'fencing-changed' | 'node-paused' | 'node-draining' | 'node-resumed' | 'node-quarantined' | 'networks-changed' | 'memory-changed' | 'disk-added' | 'disk-removed' | 'disk-changed' | 'quorum-changed' | 'votes-changed' | 'quorum-forced' | 'witness-set' | 'witness-lost' | 'witness-returned' | 'witness-maintenance' | 'machine-added' | 'machine-changed' | 'machine-removed' | 'machine-started' | 'machine-stopped' | 'machine-moved' | 'machine-reconciled' | 'image-added' | 'image-removed' | 'certificate-issued' | 'user-changed' | 'notifications-changed' | 'receiver-lost' | 'receiver-returned' | 'operation-began' | 'operation-ended' | 'noted'
-  machine?: string
-  node?: number
-  sentence: string
+  machine?: string  // VM that the event is about. This field and user require configuration level 3.
+  node?: number  // Node that the event is about, or that reported it.
+  sentence: string  // The message.
   severity: ClusterEventSeverity
-  time: number  // Milliseconds since 1970, by the clock of the node that reported the event.
-  user?: string  // User who requested the operation.
+  time: number  // Milliseconds since 1970, by the clock of the node that reported the event. It does not determine the order of events.
+  user?: string  // User who requested the operation. Absent if the cluster started it.
 }
 
 type ClusterEventSeverity = 'information' | 'warning' | 'error'
@@ -123,7 +123,7 @@ interface ClusterMemberLine {
   id: number
   isCoordinator: boolean
   isPresent: boolean  // Whether the responding node sees this node.
-  machines: number
+  machines: number  // VMs that the node owns according to the configuration.
   name: string
   state: NodeState
   votes: number
@@ -138,34 +138,34 @@ interface ClusterNetwork {
 }
 
 interface ClusterStatusReport {
-  balancingRevision?: string
+  balancingRevision?: string  // The revision of the settings of automatic balancing.
   cluster: string
-  configuration: string
-  configurationLevel?: number
-  failoverObstacles?: ({ cause: 'policy' | 'possible-owners' | 'incompatible' | 'capacity', machine: string, reason: string })[]
-  heartbeatTimeoutMilliseconds?: number
+  configuration: string  // Why the configuration can or cannot be changed.
+  configurationLevel?: number  // The configuration level, which determines the available features. Absent from a version below level 21.
+  failoverObstacles?: ({ cause: 'policy' | 'possible-owners' | 'incompatible' | 'capacity', machine: string, reason: string })[]  // The running VMs that would not restart elsewhere if their node failed. Absent while that is not known.
+  heartbeatTimeoutMilliseconds?: number  // The storage heartbeat timeout. Absent until all nodes support the setting.
   index: number  // Index of the last configuration log entry that this node knows.
   isDynamic: boolean
-  isIsolated?: boolean  // Whether the responding node has no quorum and keeps its VMs running.
+  isIsolated?: boolean  // Whether the responding node has no quorum and keeps its VMs running. Absent from older versions.
   isModelAutomatic: boolean
   isOpen: boolean  // Whether the node's partition has quorum, and so can run VMs and change the configuration.
   isolationLimitSeconds?: number  // How long a node can stay isolated before it is fenced. Absent for no limit.
-  leader?: string  // Node that determines the order of configuration changes.
-  memoryPercent?: number  // Memory overcommit limit: the percentage of its memory that each host can commit to VMs.
-  memoryRevision?: string
+  leader?: string  // Node that determines the order of configuration changes. Absent without quorum.
+  memoryPercent?: number  // Memory overcommit limit: the percentage of its memory that each host can commit to VMs. Absent from older versions.
+  memoryRevision?: string  // The revision of the memory overcommit limit.
   model: QuorumModel
   node: string  // The responding node.
   nodeAdditionProblem?: string  // Why the cluster cannot accept another node. Absent if it can.
   nodes: ClusterMemberLine[]
-  otherWarnings?: string[]
-  protection?: ProtectionReport
-  quorumRevision?: string
+  otherWarnings?: string[]  // The warnings that protection does not list as problems. Absent from an older version.
+  protection?: ProtectionReport  // Whether the VMs would survive the next failure. Absent from an older version.
+  quorumRevision?: string  // The revision of the quorum settings.
   secondsUntilStop: number  // How long VMs stay paused without quorum before they are stopped, unless stopsPausedVMs is false.
-  shortages?: { count: number, machines: string[], node: string, reason?: string }[]  // VMs that could not restart if a node failed.
-  stopsPausedVMs?: boolean
-  tokenMilliseconds?: number  // Corosync's token timeout for two nodes.
+  shortages?: { count: number, machines: string[], node: string, reason?: string }[]  // VMs that could not restart if a node failed. At most a minute old. Absent if unknown, or if any node failure stops the cluster.
+  stopsPausedVMs?: boolean  // Whether secondsUntilStop applies. Absent from an older version, where it does.
+  tokenMilliseconds?: number  // Corosync's token timeout for two nodes. Absent from older versions.
   tolerance: string  // Further failures that the cluster can tolerate.
-  usesMigrationNetwork?: boolean  // Whether the cluster can fall back to the migration network.
+  usesMigrationNetwork?: boolean  // Whether the cluster can fall back to the migration network. Absent from older versions.
   votesNeeded: number
   votesPresent: number
   votesTotal: number
@@ -174,25 +174,25 @@ interface ClusterStatusReport {
 }
 
 interface ClusterTask {
-  bytesPerSecond?: number
-  canCancel?: boolean
-  cancelRefusal?: string
-  completedBytes?: number
+  bytesPerSecond?: number  // The recent average rate.
+  canCancel?: boolean  // Whether the task can be canceled. Absent in the entry of a node that has forwarded the request to another node.
+  cancelRefusal?: string  // Why the task cannot be canceled.
+  completedBytes?: number  // The data that the current step has processed.
   endedAt?: string  // Absent while the task is in progress.
-  fraction?: number  // Progress, from 0 to 1.
+  fraction?: number  // Progress, from 0 to 1. Absent if unknown.
   id: string  // ID of the task, and of its migration, validation or cluster operation. For a VM creation, the ID of the VM.
   kind: 'migration' | 'creation' | 'drain' | 'validation' | 'change'
   node?: string  // Node that runs the task.
-  operation?: string  // Endpoint that starts such a task.
+  operation?: string  // Endpoint that starts such a task, for example POST /v1/images.
   outcome?: 'done' | 'failed' | 'cancelled'
-  problem?: string
+  problem?: string  // Why the task failed.
   remainingSeconds?: number  // Estimated time until the current step completes.
   requestedBy?: string  // User who started the task. Empty if the cluster started it, and absent if unknown.
   startedAt: string
-  step?: string
+  step?: string  // Short description of the current step.
   subject: string  // Name of the VM, node or cluster.
-  title: string
-  totalBytes?: number
+  title: string  // Title of the task.
+  totalBytes?: number  // The data of the whole step.
 }
 
 interface ClusterUpdateStatus {
@@ -204,7 +204,7 @@ interface ClusterUpdateStatus {
 }
 
 interface ConfigurationFile {
-  name: string  // Name for error messages. In an export, a relative path.
+  name: string  // The name for error messages. In an export, a relative path.
   tags?: string[]  // In an export, the tags of the VM that the file describes.
   text: string  // YAML or JSON documents, separated by ---.
 }
@@ -213,7 +213,7 @@ interface DeletedMachineStatus {
   byteCount: number  // Total size of the VM's disks.
   definition: VMDefinition
   deletedAt: string
-  deletedBy?: string
+  deletedBy?: string  // User who deleted the VM.
 }
 
 type Departure = 'live' | 'quick' | 'stop'
@@ -221,41 +221,41 @@ type Departure = 'live' | 'quick' | 'stop'
 interface DeployRequest {
   diskByteCount?: number  // Size of the first disk. It cannot be smaller than in the template.
   gateways?: string[]  // Default gateways for static addresses, at most one for each IP version.
-  memoryMiB?: number
-  nameservers?: string[]
+  memoryMiB?: number  // The memory of each VM.
+  nameservers?: string[]  // The DNS servers.
   network?: string  // Connection of the first adapter: a bridge, or network:NAME.
   passwordHash?: string  // Password hash in crypt(5) format.
-  searchDomains?: string[]
+  searchDomains?: string[]  // The DNS search domains.
   sshKeys?: string[]  // Public SSH keys for all VMs, in addition to those of the template.
   start?: boolean  // Start each VM after its creation.
   tags?: string[]  // Replaces the tags of the template.
   user?: string  // Account for the SSH keys and the password. Absent settings come from the template.
   userData?: string  // Replaces the user data of the template.
-  vcpus?: number
-  vms: { addresses?: string[], name: string, sshKeys?: string[] }[]  // 1 to 500 VMs. If a creation fails or is canceled, the VMs before it remain.
+  vcpus?: number  // The vCPUs of each VM.
+  vms: { addresses?: string[], name: string, sshKeys?: string[] }[]  // 1 to 500 VMs, in the order of their creation. If a creation fails or is canceled, the VMs before it remain.
   volume?: string  // Volume label. Absent for the volume with the most free space.
 }
 
 interface DestinationPlan {
   node: string
-  plan?: MigrationPlan
+  plan?: MigrationPlan  // Absent if no estimate is available.
   refusal?: string  // Why no estimate is available.
 }
 
 type DiskBus = 'virtio' | 'virtio-scsi' | 'sata' | 'pvscsi' | 'ide'
 
 interface FailureForecast {
-  failedNodes: string[]
+  failedNodes: string[]  // The nodes that are assumed to fail.
   hasQuorum: boolean  // Whether the remaining nodes would have quorum.
   isQuorumUnknown?: boolean  // True if hasQuorum is false only because a fact is unknown.
-  machines: ({ cause?: 'policy' | 'possible-owners' | 'incompatible' | 'capacity' | 'no-node' | 'storage' | 'network' | 'system-disk' | 'quorum' | 'fencing' | 'unknown', destination?: string, name: string, node: string, outcome: 'down' | 'unknown' | 'pauses' | 'restarts' | 'stays' | 'stopped', reason?: string })[]
-  summary: string
+  machines: ({ cause?: 'policy' | 'possible-owners' | 'incompatible' | 'capacity' | 'no-node' | 'storage' | 'network' | 'system-disk' | 'quorum' | 'fencing' | 'unknown', destination?: string, name: string, node: string, outcome: 'down' | 'unknown' | 'pauses' | 'restarts' | 'stays' | 'stopped', reason?: string })[]  // The effect on each VM, sorted by name.
+  summary: string  // The effect on the cluster. It names no VMs.
 }
 
 interface FailureImpact {
   keepsQuorum?: boolean  // Absent if unknown.
   node?: string  // Absent for the witness.
-  summary: string
+  summary: string  // A phrase such as "2 VMs would fail over".
   verdict: ProtectionVerdict
 }
 
@@ -266,32 +266,32 @@ interface FencingNode {
   hasPassword: boolean  // Whether a password is set. The password is never returned.
   name: string
   options: Record<string, string>
-  revision?: string
-  watchdogSeconds?: number  // Seconds without quorum after which the node's watchdog resets it.
+  revision?: string  // The revision of the fence device.
+  watchdogSeconds?: number  // Seconds without quorum after which the node's watchdog resets it. Absent if the watchdog is disabled.
 }
 
 interface FencingReport {
-  nodes: FencingNode[]
+  nodes: FencingNode[]  // Sorted by name.
   order: FencingLevel[]  // All fencing levels, in the order in which they are tried.
-  revision?: string
+  revision?: string  // The revision of the order.
 }
 
 interface FileUpload {
   byteCount: number
   id: string
-  path: string  // Path to pass to POST /v1/images on the same node when the upload is complete.
+  path: string  // Path to pass to POST /v1/images on the same node when the upload is complete. The file is removed when it becomes an image.
   receivedByteCount: number  // Number of bytes received, counted from the start of the file.
 }
 
 interface GuestInfo {
-  fileSystems: { mountPoint: string, totalBytes: number, type: string, usedBytes: number }[]
-  hostName?: string
+  fileSystems: { mountPoint: string, totalBytes: number, type: string, usedBytes: number }[]  // The mounted local file systems.
+  hostName?: string  // The guest's own host name.
   interfaces: { addresses: string[], mac?: string, name: string }[]  // Interfaces that have an IP address, with the network adapters of the VM first.
-  kernel?: string
+  kernel?: string  // The kernel release, or the build number of Windows.
   memory?: { totalBytes: number, usedBytes: number }  // Absent if the guest has no balloon driver.
-  operatingSystem?: string
+  operatingSystem?: string  // The name and version of the operating system.
   reportedAt?: string  // When the guest agent last responded. Absent without an agent.
-  startedAt?: string  // When the VM was last started or reset. A migration does not change it.
+  startedAt?: string  // When the VM was last started or reset. A migration does not change it. Absent if unknown.
   unusedResources?: { memoryMiB: number, vcpus: number }  // Hot-added vCPUs and memory that the guest ignores. Absent if none are known.
 }
 
@@ -307,7 +307,7 @@ interface ImageStatus {
   name: string
   note?: string  // Progress, while the image is incomplete.
   usedBy: string[]  // VMs that have the image in a CD-ROM drive.
-  volume: string
+  volume: string  // Label of the volume that stores the image.
 }
 
 interface ImportHost {
@@ -320,21 +320,21 @@ interface ImportHost {
 
 interface ImportPreview {
   definition: VMDefinition  // A disk of size 0 gets the size of its image.
-  findings?: ({ message: string, outcome: 'changed' | 'guessed' | 'dropped' | 'ignored', settings: string[] })[]  // The warnings with their outcome. Every setting of the source that is not listed here is carried over.
-  hardware: string[]  // Selected disk buses and adapter models, with reasons.
-  images: Record<string, string>  // Source path of each disk.
+  findings?: ({ message: string, outcome: 'changed' | 'guessed' | 'dropped' | 'ignored', settings: string[] })[]  // The warnings with their outcome. Every setting of the source that is not listed here is carried over. Absent from older versions.
+  hardware: string[]  // The selected disk buses and adapter models, with reasons.
+  images: Record<string, string>  // The source path of each disk.
   networks: { bridge: string, name: string }[]
   problems: string[]  // Why the import would be rejected. Empty if it can start.
   sourceState?: 'stopped' | 'running' | 'suspended'  // Absent for a file.
-  warnings: string[]  // Settings that are omitted or changed.
+  warnings: string[]  // The settings that are omitted or changed.
 }
 
 interface ImportStatus {
-  cutoverSeconds?: number  // Time from the detection of the source's power-off until the VM had started.
+  cutoverSeconds?: number  // The time from the detection of the source's power-off until the VM had started.
   endedAt?: string
   isWarm: boolean
-  name: string  // Name of the new VM.
-  node: string
+  name: string  // The name of the new VM.
+  node: string  // The node that runs the import.
   phase: 'copying' | 'ready' | 'cutting-over' | 'finishing' | 'canceling' | 'completed' | 'canceled' | 'failed' | 'rolled-back'
   problem?: string  // Last error. An import that has not ended retries automatically.
   source: string
@@ -346,12 +346,12 @@ interface ImportStatus {
 interface KeptBackup {
   date: string  // Point in time of the backup.
   id: string  // ID of the restic snapshot.
-  isDamaged?: boolean
+  isDamaged?: boolean  // True if the last check found the backup damaged.
   machine: string  // Name of the VM at the time of the backup.
-  machineID?: string
+  machineID?: string  // The UUID of the VM.
   plan: string
-  repository?: string
-  warnings?: string[]
+  repository?: string  // The location of the repository.
+  warnings?: string[]  // The protection that a restore would not bring back. Absent without BackupSelection.restoreAs.
 }
 
 interface KeptReport {
@@ -382,27 +382,27 @@ interface MachineLoad {
 }
 
 interface MachinePolicy {
-  apart?: string  // Anti-affinity group: VMs with the same value run on different nodes.
+  apart?: string  // Anti-affinity group: VMs with the same value run on different nodes, if there are enough nodes.
   departure?: Departure  // How the VM leaves a node that is drained. Absent for live migration.
-  drainDowntimeMilliseconds?: number  // The longest predicted downtime of a live migration in a drain. Absent for 5000.
+  drainDowntimeMilliseconds?: number  // The longest predicted downtime of a live migration in a drain. Absent for 5000. Requires configuration level 18.
   failback?: { from: number, to: number }  // Hours of the day during which the VM fails back to its preferred owner. Absent for no failback.
-  failureLimit?: { count: number, hours: number }  // After this many failovers within this many hours, the VM stays stopped until an administrator acts.
+  failureLimit?: { count: number, hours: number }  // After this many failovers within this many hours, the VM stays stopped until an administrator acts. Absent for no limit.
   isExcludedFromBalancing?: boolean  // Whether balancing must not migrate the VM.
   possibleOwners: string[]  // The only nodes that can run the VM. Empty for all nodes.
   preferredOwners: string[]  // Preferred owner nodes, most preferred first.
-  priority: Priority
+  priority: Priority  // VMs with a higher priority are placed and started first.
   readiness?: string  // Check that this VM must pass before its dependents start. Absent if it only has to run.
   readinessTimeoutSeconds?: number  // How long its dependents wait for this VM. Absent for 300.
-  savesOnDrain?: boolean  // With the departure `stop`: the VM is saved instead of shut down.
+  savesOnDrain?: boolean  // With the departure `stop`: the VM is saved instead of shut down. Requires configuration level 14.
   startAfter?: string[]  // VMs that must be ready before this VM starts automatically. Absent for none.
-  startsByItself: boolean  // Whether the VM restarts on another node when its node fails.
-  together?: string  // Affinity group: VMs with the same value run on the same node.
+  startsByItself: boolean  // Whether the VM restarts on another node when its node fails. Otherwise, it gets a new owner and stays off.
+  together?: string  // Affinity group: VMs with the same value run on the same node, if it has enough capacity.
 }
 
 interface MachineSnapshot {
   changedHardware?: string[]  // Hardware that has changed since the snapshot. If present, a revert restores only the disks.
-  description?: string
-  disks?: string[]  // Names of the disks in the snapshot, including disks that were detached later.
+  description?: string  // The user's description. Absent for none.
+  disks?: string[]  // Names of the disks in the snapshot, including disks that were detached later. Absent from older versions.
   memoryByteCount?: number  // Size of the stored memory. Absent if the snapshot has only disks.
   name: string
   takenAt: string
@@ -425,50 +425,50 @@ type MigrationOutcome = 'completed' | 'failed' | 'cancelled' | 'lost'
 type MigrationPhase = 'queued' | 'preparing' | 'transferring' | 'pre-switchover' | 'device-state' | 'committing' | 'resuming' | 'post-copy' | 'completed' | 'failed' | 'cancelled'
 
 interface MigrationPlan {
-  dirtyBytesPerSecond: number
-  linkBytesPerSecond: number
-  memoryBytes: number
+  dirtyBytesPerSecond: number  // Measured through QEMU's `calc-dirty-rate`.
+  linkBytesPerSecond: number  // Measured by sending data to the destination over the migration network, after the bandwidth cap.
+  memoryBytes: number  // Guest memory in use, as far as it is known. All of it is transferred at least once.
   order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, isOffline?: boolean, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, site?: string, source?: string, vm: string }
   predictedBlackoutMilliseconds?: number
   predictedPasses?: number
   predictedTotalMilliseconds?: number
   refusals: string[]  // Problems that prevent the migration. Empty if the migration can start.
   source: string
-  summary: string
-  warnings?: string[]
+  summary: string  // The prediction as text.
+  warnings?: string[]  // The protection that the VM loses in a move to another site.
   willConverge: boolean
 }
 
 interface MigrationProgress {
-  bytesPerSecond: number
-  dirtyBytesPerSecond: number
+  bytesPerSecond: number  // Link throughput over the last measuring interval.
+  dirtyBytesPerSecond: number  // How fast the guest changes memory, as QEMU measured at the end of the last pass.
   elapsedMilliseconds: number
   note?: string  // The latest decision and its reason.
   pass: number  // Number of passes over memory so far, including the current pass.
   phase: MigrationPhase
-  predictedBlackoutMilliseconds?: number
+  predictedBlackoutMilliseconds?: number  // Predicted downtime of an immediate switchover.
   remainingBytes: number
-  throttlePercent: number
-  totalBytes: number
-  transferredBytes: number
+  throttlePercent: number  // How much the guest's vCPUs are throttled, in percent.
+  totalBytes: number  // Guest memory, in bytes.
+  transferredBytes: number  // Sent over the link so far, in bytes.
 }
 
 interface MigrationRecord {
   blackoutMilliseconds?: number  // Downtime (blackout): the time from pausing the guest to resuming it.
-  forwardedFrames: number
+  forwardedFrames: number  // Number of frames that reached the source after the guest was paused, and were forwarded to the destination.
   id: string
-  isRunning: boolean
-  message: string
+  isRunning: boolean  // Whether the VM is running on its owner.
+  message: string  // The result, and what to do.
   order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, isOffline?: boolean, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, site?: string, source?: string, vm: string }
   outcome: MigrationOutcome
-  owner?: string  // Node that is now allowed to run the VM.
+  owner?: string  // Node that is now allowed to run the VM. Absent if unknown, with the reason in the message.
   passes: number
-  requestedBy?: string
+  requestedBy?: string  // The user who started the migration. Empty if the cluster started it, and absent if unknown.
   source: string
   startedAt: string
   totalMilliseconds: number  // Time from the request to the end of the migration.
   transferredBytes: number
-  visibleGapMilliseconds?: number  // Longest interruption that a network peer observed.
+  visibleGapMilliseconds?: number  // Longest interruption that a network peer observed: from the last frame on the source to the first on the destination. Absent if the guest sent no frames.
 }
 
 interface MigrationStatus {
@@ -477,53 +477,53 @@ interface MigrationStatus {
   progress: MigrationProgress
   record?: MigrationRecord  // Set when the migration has finished.
   source: string
-  warnings?: string[]
+  warnings?: string[]  // The protection that the VM loses in a move to another site. Only in the reply that starts the move.
 }
 
 interface NetworkReach {
-  bondProblem?: string
+  bondProblem?: string  // Why the uplink's bond mode is unsuitable for VMs, and the remedy. Absent if it is suitable.
   bridge?: string  // Bridge that VMs connect to. Absent if there is a problem.
   bytesPerSecond?: number  // Traffic that the node's VMs send and receive in the network.
-  hostVLANs?: number[]
+  hostVLANs?: number[]  // The VLANs that a trunk cannot carry, because an interface of the host takes their frames. Absent for none.
   isUnlinked?: boolean  // True if the uplink currently has no link.
   lacksTrunks?: boolean  // True if VMs have VLAN trunks on the uplink, but the bridge cannot provide them.
-  problem?: string
+  problem?: string  // Why VMs cannot use the network on the node, and what to do.
 }
 
 interface NetworkStatus {
   machines: string[]  // VMs that have an adapter in the network.
   network: ClusterNetwork
   nodes: Record<string, NetworkReach>  // Status of the network on each node, by node name.
-  revision?: string
+  revision?: string  // Send it with a change, to protect against concurrent changes.
 }
 
 interface NodeFacts {
   acceleration: Acceleration  // Accelerator, detected by starting a minimal guest.
   accelerationEvidence: string  // Why this accelerator is used.
   accelerationProblem?: string  // Why KVM does not work on a node that requires it. Such a node accepts no VMs.
-  accelerations?: Acceleration[]  // Accelerators with which the node can receive a running VM.
-  acceptsPostCopy: boolean  // Whether the host kernel allows QEMU to receive post-copy migrations.
+  accelerations?: Acceleration[]  // Accelerators with which the node can receive a running VM. Older versions support only acceleration.
+  acceptsPostCopy: boolean  // Whether the host kernel allows QEMU to receive post-copy migrations. See the sysctl vm.unprivileged_userfaultfd.
   apusVersion: string
   bridgeDelays?: Record<string, number>  // For each bridge with spanning tree enabled, the seconds until a VM that migrates to this node is reachable.
-  bridgeFaults?: Record<string, { kind: 'down' | 'detached' | 'blocked' | 'no-uplink', uplink?: string }>  // Bridges that are down or have no forwarding uplink, by name. A routed or host-only bridge has no uplink.
+  bridgeFaults?: Record<string, { kind: 'down' | 'detached' | 'blocked' | 'no-uplink', uplink?: string }>  // Bridges that are down or have no forwarding uplink, by name. A routed or host-only bridge has no uplink. Absent from older versions.
   bridges: string[]
-  certificateWarning?: string
-  condition?: { facilityFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, fenceDevices: Record<string, boolean>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], missingFiles?: string[], repositoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string, osdFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }, writeFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' } })[] }
+  certificateWarning?: string  // The warning about a console certificate that expires soon. Absent for none.
+  condition?: { facilityFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, fenceDevices: Record<string, boolean>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], missingFiles?: string[], repositoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string, osdFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }, writeFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' } })[] }  // The state of its storage, links and fencing. Absent outside a cluster and from an older version.
   cpuAddressBits?: number  // Width of the host's physical addresses.
-  cpuFeatures?: string[]  // CPU features that are available to guests on this node, by their QEMU names.
-  cpuModels: string[]
+  cpuFeatures?: string[]  // CPU features that are available to guests on this node, by their QEMU names. Absent from older versions.
+  cpuModels: string[]  // CPU models that the node's QEMU can run with this accelerator.
   cpuVendor?: string  // GenuineIntel or AuthenticAMD.
-  disks: string[]
-  isCompared?: boolean  // Whether the VMs running on the node have been reconciled with the cluster configuration.
-  isQuarantined?: boolean
+  disks: string[]  // Shared disks that the node is connected to.
+  isCompared?: boolean  // Whether the VMs running on the node have been reconciled with the cluster configuration. Absent from older versions.
+  isQuarantined?: boolean  // True if the node is the last choice for a VM. Placement sets it from the configuration, and nodes do not report it.
   layouts?: number[]  // Device layouts that the node supports. Absent if it supports only layout 1.
-  machineTypes: string[]
+  machineTypes: string[]  // Versioned machine types that the node's QEMU supports.
   machinesRunning: number
   memoryAvailableMiB: number  // Memory available for a new VM. Excludes a host reserve and committed memory that VMs have not used yet.
-  memoryPromisedMiB?: number  // Memory committed to the running VMs, including QEMU overhead.
+  memoryPromisedMiB?: number  // Memory committed to the running VMs, including QEMU overhead. Absent from older versions.
   memoryTotalMiB: number
-  missingPackages?: ('ovmf' | 'swtpm')[]  // Debian packages that some types of VMs need and that are not installed on the node.
-  networks?: Record<string, NetworkReach>  // Status of the VM networks on the node, by network name.
+  missingPackages?: ('ovmf' | 'swtpm')[]  // Debian packages that some types of VMs need and that are not installed on the node. Absent from older versions.
+  networks?: Record<string, NetworkReach>  // Status of the VM networks on the node, by network name. Absent from older versions.
   node: string
   qemuVersion: string
   unlinkedBridges?: string[]  // Bridges whose uplink has no link.
@@ -532,11 +532,11 @@ interface NodeFacts {
 
 interface NodeLoad {
   cpu: number  // CPU utilization of the node, from 0 to 1.
-  cpuCount?: number
-  history: number[]  // CPU utilization for each of the last 60 minutes, newest last.
+  cpuCount?: number  // The number of logical CPUs. Absent from an older version.
+  history: number[]  // CPU utilization for each of the last 60 minutes, newest last. Shorter if the node service started recently.
   machines: MachineLoad[]  // VMs that are running on the node, sorted by name.
   memoryBytes: number
-  memoryUsedBytes: number
+  memoryUsedBytes: number  // Memory that is not available to new programs: `MemTotal` minus `MemAvailable` (proc(5)).
   node: string
 }
 
@@ -545,7 +545,7 @@ type NodeState = 'up' | 'down' | 'paused' | 'draining' | 'quarantined' | 'evicte
 interface NodeStatus {
   address: string
   facts?: NodeFacts  // Absent if the node did not respond.
-  isCoordinator: boolean
+  isCoordinator: boolean  // Whether the node writes the volume metadata.
   name: string
   problem?: string  // Why the node did not respond.
   state?: NodeState  // State of the node in the cluster configuration.
@@ -559,14 +559,14 @@ interface NotificationReceiver {
 
 interface PreparedDownload {
   byteCount: number
-  expiresAt: string
-  fileName: string
+  expiresAt: string  // When the node deletes the file.
+  fileName: string  // The name of a single file, or of a `.tar.gz` archive.
   id: string
-  machine: string
+  machine: string  // The VM that the files belong to.
 }
 
 interface PriorValidation {
-  run?: string  // Absent if validation was skipped.
+  run?: string  // ID of the validation run and its report. Absent if validation was skipped.
 }
 
 type Priority = 'high' | 'normal' | 'low'
@@ -580,27 +580,27 @@ interface ProtectionImpactRequest {
 
 interface ProtectionProblem {
   kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica'
-  machines: string[]
+  machines: string[]  // The affected VMs.
   message: string
-  node?: string
-  remedy: string
+  node?: string  // The node that the problem is about.
+  remedy: string  // What the administrator can do.
   severity: ProtectionVerdict
-  volumes?: string[]
+  volumes?: string[]  // The affected volumes, for a problem of a Ceph pool or file system.
 }
 
 interface ProtectionReport {
-  machines: VMProtection[]
-  nodes: FailureImpact[]  // Effect of the failure of each node that is up.
-  problems: ProtectionProblem[]  // The most severe first.
-  summary: string
-  verdict: ProtectionVerdict
-  witness?: FailureImpact
+  machines: VMProtection[]  // Sorted by name.
+  nodes: FailureImpact[]  // The effect of the failure of each node that is up.
+  problems: ProtectionProblem[]  // The most severe first. One problem can affect many VMs.
+  summary: string  // The verdict in one line. It names no VMs.
+  verdict: ProtectionVerdict  // The severity of the worst problem.
+  witness?: FailureImpact  // The effect of a witness failure. Absent without a working witness.
 }
 
 interface ProtectionStatus {
-  destination?: string  // Node on which the VM would restart.
-  newestAt?: string  // Time of the newest good backup or recovery point.
-  reason?: string
+  destination?: string  // The node on which the VM would restart.
+  newestAt?: string  // The time of the newest good backup or recovery point.
+  reason?: string  // Why the VM is not protected.
   state: 'protected' | 'unprotected' | 'pending' | 'unknown' | 'off'  // The state is off if the protection is not configured, and pending before the first backup or recovery point.
 }
 
@@ -609,13 +609,13 @@ type ProtectionVerdict = 'ok' | 'unknown' | 'warning' | 'critical'
 type QuorumModel = 'node-majority' | 'node-and-disk-majority' | 'node-and-file-share-majority' | 'disk-only'
 
 interface ReadinessStatus {
-  detail: string
+  detail: string  // What the check found.
   state: 'ready' | 'waiting' | 'not-ready'  // The state is waiting while the VM waits for its own dependencies.
 }
 
 interface ReceiverAnswer {
   answer?: string  // Response of the receiver. Absent if it did not accept the test.
-  node: string  // Node that sent the test.
+  node: string  // The node that sent the test.
   problem?: string
 }
 
@@ -623,16 +623,16 @@ interface ReceiverStatus {
   hasSecret: boolean  // Whether a secret or password is set. Its value is never returned.
   problem?: string  // Why delivery to the receiver has been failing.
   receiver: NotificationReceiver  // The receiver, without its secret or password.
-  revision?: string
-  sentUpTo: number  // Events up to this ID were sent, or occurred before the receiver was added.
+  revision?: string  // Send it with a change, to protect against concurrent changes.
+  sentUpTo: number  // Events up to this ID were sent, or occurred before the receiver was added. Some later events may have been sent too.
 }
 
 interface RecoveryPoint {
-  capturedAt: string  // Instant that the point contains.
+  capturedAt: string  // The instant that the point contains.
   id: string
   isApplicationConsistent?: boolean  // True if the guest file systems were frozen at the instant.
-  isPinned: boolean  // Whether the point is kept until an administrator deletes it.
-  receivedAt: string  // When the point was complete at the site that stores it.
+  isPinned: boolean  // Whether the point is kept until an administrator deletes it. A failback pins the writes that were never replicated.
+  receivedAt: string  // When the point was complete at the site that stores it, by the clock of that site.
 }
 
 interface RehearsalResult {
@@ -640,13 +640,13 @@ interface RehearsalResult {
   id: string  // Task ID of the rehearsal.
   problem?: string  // Why the rehearsal failed. Absent if it passed.
   recoverySeconds?: number  // Time from the first start until all VMs were ready. Absent if the rehearsal failed.
-  vms: RehearsedVM[]
+  vms: RehearsedVM[]  // In start order.
 }
 
 interface RehearsalSchedule {
   minute: number  // Start time in minutes after midnight.
   name: string
-  timeZone: string  // IANA name of the time zone. An empty name selects the time zone of the node.
+  timeZone: string  // IANA name of the time zone, such as Europe/Berlin. An empty name selects the time zone of the node.
   vms: VMSelection
   weekday?: Weekday  // Absent for every day.
 }
@@ -665,7 +665,7 @@ interface RehearsalStatus {
 }
 
 interface RehearsedVM {
-  dataLossSeconds?: number  // Age of the tested recovery point.
+  dataLossSeconds?: number  // The age of the tested recovery point.
   name: string
   problem?: string  // Why the VM is not verified. Only the first 20 such VMs have it.
   recoverySeconds?: number  // Time from the first start of the rehearsal until this guest responded. Absent if the VM is not verified.
@@ -680,14 +680,14 @@ interface ReplicaStatus {
   name: string
   owner?: string
   pointCount?: number  // Number of recovery points. Only for a replica.
-  problem?: string
+  problem?: string  // Why replication does not work, or why its status is unknown.
   progress?: { activity?: string, changedBytes: number, cycles: number, fraction?: number, freezeProblem?: string, newestPointAt?: string, problem?: string, sentBytes: number }  // Only for a primary.
-  revision?: string
+  revision?: string  // Send it with a change, to protect against concurrent changes.
   role: ReplicationRole
   settings: ReplicationSettings
-  site: string  // Name of the other site, or its ID if the pairing was revoked.
+  site: string  // The name of the other site, or its ID if the pairing was revoked.
   siteFailover?: ProtectionStatus  // Whether the site of the replica could start it together with the other replicas.
-  uncommittedFailover?: { isRestoring: boolean, point: string }
+  uncommittedFailover?: { isRestoring: boolean, point: string }  // Set until the failover to this site is committed.
 }
 
 type ReplicationHealth = 'ok' | 'syncing' | 'failing' | 'late' | 'unknown' | 'inactive'
@@ -702,7 +702,7 @@ interface ReplicationOptions {
 type ReplicationRole = 'primary' | 'replica' | 'superseded' | 'test'
 
 interface ReplicationRuleStatus {
-  revision?: string
+  revision?: string  // Send it with a change, to protect against concurrent changes.
   settings: ReplicationSettings
   site: string
   tag: string
@@ -710,31 +710,48 @@ interface ReplicationRuleStatus {
 
 interface ReplicationSettings {
   bytesPerSecond?: number  // Bandwidth limit of the VM. Absent for no limit.
-  intervalSeconds: number  // Time between the starts of two cycles.
-  isApplicationConsistent?: boolean  // True if the guest is frozen for one recovery point per hour.
+  intervalSeconds: number  // The time between the starts of two cycles.
+  isApplicationConsistent?: boolean  // True if the guest is frozen for one recovery point per hour. Requires configuration level 19.
   isTemporary?: boolean  // True if the replica exists only for one migration.
   keepHours: number  // How long hourly recovery points are kept.
 }
 
 interface RepositoryStatus {
-  checkedAt?: string
+  checkedAt?: string  // When the last check ended.
   checkedPart?: number  // The part of the data, out of 28, that the last check read. Absent if it read all data.
-  damaged: { date: string, id: string, machine?: string }[]
+  damaged: { date: string, id: string, machine?: string }[]  // The backups that cannot be restored, newest first.
   findings?: string  // Problems that the last check found. Absent if it passed.
-  id?: string
-  location: string
-  plans: string[]
-  s3?: { bucketLookup?: 'auto' | 'dns' | 'path', proxy?: string, region?: string }
-  warnings: string[]
+  id?: string  // restic's ID of the repository.
+  location: string  // A path or an address.
+  plans: string[]  // The plans that write to it.
+  s3?: { bucketLookup?: 'auto' | 'dns' | 'path', proxy?: string, region?: string }  // The connection settings of an S3 repository. Absent for the defaults.
+  warnings: string[]  // Problems of the location, such as a node that does not see it.
 }
 
 interface SetBackupPlanRequest {
   adopts?: boolean  // If true, the plan can prune backups that other clusters created under its name.
-  key?: string  // Key of the repository, if the cluster does not have it.
-  login?: { password: string, user: string }  // Credentials for a REST or S3 server.
-  plan: BackupPlan
+  key?: string  // Key of the repository, if the cluster does not have it. It is tested before it is stored.
+  login?: { password: string, user: string }  // Credentials for a REST or S3 server. If absent, the stored ones are kept.
+  plan: BackupPlan  // The plan. Without a time zone, it gets the time zone of the node that handles the request.
   proxyLogin?: { password: string, user: string }  // Credentials for the proxy of an S3 repository. If absent, the stored ones are kept unless the proxy changes.
   replacesRepository?: boolean  // If true, accept a new or different repository at a known location.
+}
+
+interface SettingInfo {
+  absentValue?: string  // Value that an absent JSON field stands for. A request omits this value.
+  applies: 'immediately' | 'nextStart' | 'ifPossible' | 'whileStopped' | 'never'  // When a change takes effect on a running VM.
+  defaultNote?: string  // Description of a default that depends on other settings or on the cluster.
+  defaultValue?: string  // Value that applies if a definition file omits the setting.
+  description: string  // Meaning of the setting, in one or more sentences.
+  isList: boolean  // Whether the setting has a list of values.
+  isSettable: boolean  // Whether `apus vm set` accepts the key.
+  key: string  // Key in a definition file and in `apus vm set`.
+  label: string  // Title for a form.
+  level: number  // Lowest configuration level at which a definition can contain the setting.
+  property: string  // Name of the field in JSON.
+  removalWord?: string  // Argument of `apus vm set` that removes the value. Absent if the value cannot be removed.
+  syntax: string  // Placeholder for one value, such as `SIZE` or `yes|no`.
+  type: 'boolean' | 'integer' | 'size' | 'rate' | 'choice' | 'word' | 'text' | 'prose' | 'script' | 'yaml' | 'sshKeys' | 'section' | 'state'  // Kind of value.
 }
 
 interface SharedDiskStatus {
@@ -743,7 +760,7 @@ interface SharedDiskStatus {
   byteCount: number
   content: { empty: {} } | { clusterSharedVolume: { id: string, label: string } } | { foreign: { description: string } } | { damaged: { description: string } }
   deletedByteCount?: number  // Space used by deleted VMs. It is freed when it is needed.
-  deletedExtents?: { byteCount: number, byteOffset: number, disk: string }[]  // The extents that belong to deleted VMs.
+  deletedExtents?: { byteCount: number, byteOffset: number, disk: string }[]  // The extents that belong to deleted VMs. Another VM can have the same name by now.
   extentLimit?: number  // Maximum number of extents on the volume.
   extents: { extent: { byteCount: number, byteOffset: number, disk: string }, name: string }[]
   freeByteCount?: number  // Free space. Set only for a volume.
@@ -755,7 +772,7 @@ interface SharedDiskStatus {
   product: string
   serial: string
   vendor: string
-  volumeState?: 'active' | 'draining' | 'unused'
+  volumeState?: 'active' | 'draining' | 'unused'  // Absent unless the disk is a volume and the node is a cluster member.
 }
 
 interface SiteFailoverPlan {
@@ -768,7 +785,7 @@ interface SiteFailoverPlan {
   problem?: string  // Why the VM cannot fail over. Absent if it can.
   site: string  // The name of the primary site, or its ID if the pairing was revoked.
   vm: string
-  warnings?: string[]
+  warnings?: string[]  // The protection that the VM lacks after the failover. Several VMs can share a message.
 }
 
 interface SiteFailoverResult {
@@ -776,7 +793,7 @@ interface SiteFailoverResult {
   deletedPoints?: string[]  // The recovery points that the failover has deleted.
   details?: { definition: VMDefinition, isApplicationConsistent?: boolean, volumeBytes: Record<string, number>, warnings: string[] }  // Only in responses between nodes.
   isSkipped?: boolean  // True for a stale replica that was not selected by name. Its problem is not a failure.
-  isTemplate?: boolean
+  isTemplate?: boolean  // True for a template, which a failover does not start.
   node?: string
   point?: string  // The ID of the recovery point.
   problem?: string  // Why the operation failed for this VM. Absent on success.
@@ -805,7 +822,7 @@ interface SiteStatus {
   name: string
   nodes: Record<string, string>  // Addresses from which the peer's nodes connect, by node name.
   problem?: string  // Why the last link check failed. Absent if it succeeded.
-  revision?: string
+  revision?: string  // Send it with a change, to protect against concurrent changes.
   usedBytes: number  // Volume space that counts against the quota.
 }
 
@@ -832,70 +849,70 @@ interface TokenReply {
 }
 
 interface UserStatus {
-  hasSecondFactor?: boolean
+  hasSecondFactor?: boolean  // Whether the user has set up two-factor authentication. Absent means false.
   name: string
-  needsSecondFactor?: boolean
-  revision?: string
+  needsSecondFactor?: boolean  // Whether two-factor authentication is required for the user. Absent means false.
+  revision?: string  // Send it with a change, to protect against concurrent changes.
   role: 'reader' | 'operator' | 'administrator'
   signsInWithHost: boolean  // Whether PAM on the node that handles the sign-in checks the password.
-  signsInWithProvider?: boolean
+  signsInWithProvider?: boolean  // Whether the user signs in through an OpenID Connect provider. Absent means false.
   tags?: string[]  // Limits the role to VMs with one of these tags. Absent for no limit.
   tokens: ({ expires?: string, label: string, role: 'reader' | 'operator' | 'administrator' })[]
 }
 
 interface VMDefinition {
-  boot?: string[]  // Boot order: disk names, cdrom and network.ADAPTER. Disks and drives that are not listed follow.
-  cdroms?: CDROMDrive[]  // CD-ROM drives. Absent for none.
-  clock?: 'utc' | 'local'  // Time base of the hardware clock at startup. Absent for the default of the guest operating system.
-  cloudInit?: { instanceID?: string, network?: string, passwordHash?: string, sshKeys: string[], user?: string, userData?: string }  // Settings that cloud-init applies at the first boot of a cloud image.
-  cpuFeatures?: string[]  // CPU features to add to the model, by their QEMU names.
-  cpuModel: string  // QEMU CPU model, for example EPYC-Rome. In a request, best selects the best model that all nodes support.
-  description?: string  // Free-text description of the VM.
+  boot?: string[]  // Boot order: disk names, cdrom, and network.ADAPTER for PXE. Other disks follow, and then the CD-ROM drives.
+  cdroms?: CDROMDrive[]  // CD-ROM drives, each with an image from the library or empty.
+  clock?: 'utc' | 'local'  // Whether the hardware clock starts with UTC or with the node's local time. Default: local for Windows, otherwise utc.
+  cloudInit?: { instanceID?: string, network?: string, passwordHash?: string, sshKeys: string[], user?: string, userData?: string }  // Settings for the first boot of a cloud image.
+  cpuFeatures?: string[]  // CPU features to add to the model, by their QEMU names, such as aes or pcid.
+  cpuModel: string  // QEMU CPU model such as EPYC-Rome, a level such as x86-64-v3, or best for the best model that all nodes support.
+  description?: string  // Description of the VM. It can have several lines.
   disks: VMDisk[]  // Disks, in boot order.
-  firmware: { bios: {} } | { uefi: {} } | { kernel: { commandLine: string, initrd?: string, path: string } }
-  freezesForBackup?: boolean  // Whether the guest agent freezes the guest file systems for a backup. Absent means true.
+  firmware: { bios: {} } | { uefi: {} } | { kernel: { commandLine: string, initrd?: string, path: string } }  // Firmware that boots the guest. For a direct kernel boot, a file has { kernel: PATH, initrd: PATH, commandLine: TEXT }.
+  freezesForBackup?: boolean  // Whether the guest agent freezes the guest's file systems for a backup. Default: true.
   guest?: 'windows'  // Guest operating system, if it needs specific virtual devices.
   hotAdded?: { guestBaselineMiB?: number, modulesMiB: number[], vcpus: number }  // The part of memoryMiB and vcpus that was added since the VM booted. Ignored in requests.
   id: string  // SMBIOS system UUID of the VM.
-  interfaces: VMInterface[]
-  isTemplate?: boolean  // True for a template. It cannot start, and only its name, description, tags and cloud-init settings can change.
-  machineType: string  // Versioned QEMU machine type, for example pc-q35-7.2.
-  maxMemoryMiB?: number  // Size up to which memory can be added while the VM runs. Absent disables memory hot-add.
-  maxVCPUs?: number  // Number up to which vCPUs can be added while the VM runs. Absent disables vCPU hot-add.
-  memoryMiB: number
-  name: string
-  onCrash: 'restart' | 'stop'
-  pciLayout?: 'bridge' | 'root-ports'  // PCI layout of a Q35 VM. In a reply, absent means root-ports. If a request omits it, a new VM gets bridge and an existing VM keeps its layout.
-  secureBoot?: boolean  // Whether UEFI enforces Secure Boot. Absent means true for Windows with UEFI, and false for other VMs.
-  secureBootKeys?: '2023'  // Secure Boot keys that the firmware trusts in addition to Microsoft's 2011 keys. New VMs get this setting automatically and keep it.
-  tags?: string[]  // Tags for finding VMs. Tags are not case-sensitive.
-  tpm?: boolean  // Whether a UEFI VM has a TPM 2.0. Absent means true for Windows with UEFI, and false for other VMs.
-  vcpus: number
-  vnc: boolean
+  interfaces: VMInterface[]  // Network adapters.
+  isTemplate?: boolean  // Whether the VM is a template. A template cannot start. Only its name, description, tags and cloud-init settings can change. Default: false.
+  machineType: string  // Versioned QEMU machine type: pc-q35-VERSION or pc-i440fx-VERSION.
+  maxMemoryMiB?: number  // Size up to which memory can be added while the VM runs.
+  maxVCPUs?: number  // Number up to which vCPUs can be added while the VM runs.
+  memoryMiB: number  // Memory size.
+  name: string  // Name of the VM: lowercase letters, digits and hyphens.
+  onCrash: 'restart' | 'stop'  // Action when the guest hangs, QEMU exits unexpectedly or the node fails.
+  pciLayout?: 'bridge' | 'root-ports'  // PCI layout of a Q35 VM. bridge shortens the pause of a migration. A change can rename the guest's network interfaces. Default: bridge for a new VM; an existing VM keeps its layout, which is root-ports if it has no value.
+  secureBoot?: boolean  // Whether UEFI enforces Secure Boot. Have the BitLocker recovery key ready before a change. Default: true for Windows with UEFI, otherwise false.
+  secureBootKeys?: '2023'  // Keys that Secure Boot trusts in addition to Microsoft's 2011 keys. Have the BitLocker recovery key ready before a change. Default: 2023 for a new VM; an existing VM keeps its keys.
+  tags?: string[]  // Tags for finding VMs. Not case-sensitive.
+  tpm?: boolean  // Whether a UEFI VM has a TPM 2.0. Have the BitLocker recovery key ready before a change. Default: true for Windows with UEFI, otherwise false.
+  vcpus: number  // Number of vCPUs, as cores of one socket.
+  vnc: boolean  // Whether the VM has a display.
 }
 
 interface VMDisk {
-  bus?: DiskBus  // Bus of the disk. Absent for virtio. A change takes effect at the next start.
+  bus?: DiskBus  // Bus of the disk. Default: virtio.
   byteCount: number  // A multiple of 1 MiB. For a new disk with a source image, 0 selects the size of the image.
-  bytesPerSecondLimit?: number  // Maximum bandwidth of reads and writes together, a multiple of 1 MiB/s. Absent for no limit.
-  iopsLimit?: number  // Maximum reads and writes per second. Absent for no limit.
-  isThin?: boolean  // If true, the disk is thin-provisioned: it uses volume space only as the guest writes. You can convert it later.
-  name: string
-  port?: number  // Device slot of the disk, if it differs from the position in the list.
+  bytesPerSecondLimit?: number  // Maximum rate of reads and writes together, in whole MiB/s, such as 50MiB/s. Default: none.
+  iopsLimit?: number  // Maximum number of reads and writes per second. Default: none.
+  isThin?: boolean  // Whether the disk uses volume space only as the guest writes. To change it, convert the disk. Default: false.
+  name: string  // Name of the disk. The guest sees it as the serial number.
+  port?: number  // Device slot, if it differs from the position in the list.
 }
 
 interface VMInterface {
-  addresses?: string[]  // IP addresses and networks that the guest is allowed to send from. Absent for any.
-  bitsPerSecondLimit?: number  // Maximum rate in each direction, a multiple of 1,000,000. Absent for no limit.
-  bridge: string  // Bridge on the node. Empty if network is set.
-  hasMACFilter?: boolean  // If true, frames that the guest sends from a MAC address other than its own are dropped.
-  mac: string
-  model?: AdapterModel  // Model of the adapter. Absent for virtio. A change takes effect at the next start.
-  name: string
-  network?: string  // Name of a VM network of the cluster.
-  port?: number  // Device slot of the network adapter, if it differs from the position in the list.
-  queues?: number  // Number of queue pairs (multiqueue). Absent for one.
-  vlans?: string[]  // Tagged VLANs that the guest receives in addition to the network, for example 20, 30-39.
+  addresses?: string[]  // The only IP addresses and networks that the guest can send from.
+  bitsPerSecondLimit?: number  // Maximum rate in each direction, in whole Mbit/s, such as 100Mbit/s. Default: none.
+  bridge: string  // Host bridge that the adapter is connected to. It must exist on every node. Empty if the adapter has a network.
+  hasMACFilter?: boolean  // Whether the guest can send only from the MAC addresses of the VM. Default: false.
+  mac: string  // Unicast MAC address.
+  model?: AdapterModel  // Model of the adapter. Default: virtio.
+  name: string  // Name of the adapter.
+  network?: string  // Cluster network that the adapter is connected to.
+  port?: number  // Device slot, if it differs from the position in the list.
+  queues?: number  // Queue pairs (multiqueue), 1 to 16. Default: 1.
+  vlans?: string[]  // Tagged VLANs that the guest receives in addition to the network (trunk).
 }
 
 interface VMProtection {
@@ -913,6 +930,13 @@ interface VMSelection {
   tag?: string
 }
 
+interface VMSettingTable {
+  adapter: SettingInfo[]  // Settings of each network adapter.
+  cloudInit: SettingInfo[]  // Settings in the section `cloudInit`.
+  disk: SettingInfo[]  // Settings of each disk.
+  vm: SettingInfo[]  // Settings at the top level of a definition.
+}
+
 interface VMStatus {
   backedUpAt?: string  // Point in time of the newest backup that a backup plan created.
   epoch: number  // Counter of ownership changes.
@@ -923,24 +947,24 @@ interface VMStatus {
   hasEnlargedQueues?: boolean  // True if the running VM cannot migrate to QEMU 11.1 or later without a restart. Otherwise absent.
   isPausedByUser?: boolean  // True if a user has paused the VM. Otherwise absent.
   machine: VirtualMachine
-  namedAt?: string
+  namedAt?: string  // When the VM got its name. Earlier events and tasks with that name are about another VM. Absent if unknown.
   note?: string  // Reason for the current state.
-  owner?: string  // Node that is allowed to run the VM.
-  ownerState?: NodeState
+  owner?: string  // Node that is allowed to run the VM, according to the ownership record.
+  ownerState?: NodeState  // `isolated` or `down` if the owner is not in the cluster. Otherwise absent. VMs keep running on an isolated node.
   planned?: VMDefinition  // Definition that takes effect at the next start.
-  policy?: MachinePolicy  // High availability policy. Absent for the default policy.
-  policyRevision?: string
+  policy?: MachinePolicy  // High availability policy. Absent for the default policy, or if unknown.
+  policyRevision?: string  // The revision of the policy.
   processID?: number
   replication?: { isLate: boolean, isStale?: boolean, role: ReplicationRole, site: string }  // Role in replication. Absent if the VM has no counterpart at another site.
   savedAt?: string  // Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.
   state: VMRunState
-  uncommittedFailover?: { isRestoring: boolean, point: string }
+  uncommittedFailover?: { isRestoring: boolean, point: string }  // Set until the failover to this site is committed.
 }
 
 interface ValidationOffer {
   cluster?: string
-  diskProblem?: string
-  disks: SharedDiskStatus[]
+  diskProblem?: string  // Why the node could not list its disks.
+  disks: SharedDiskStatus[]  // Disks that the node sees. You can select them for the tests that write.
   node: string  // Node that runs the validation.
   nodes: string[]  // Members of the cluster, or only this node.
   tests: string[]  // All available tests.
@@ -956,8 +980,8 @@ interface ValidationStatus {
   report?: string  // Path of the HTML report on the node that ran the validation.
   reservation?: string  // Limitations of the result, such as skipped or unfinished tests.
   sentence?: string  // One-line summary of the result.
-  tests: { finishedSteps: number, id: string, milliseconds: number, remark?: string, state: TestState, steps: number, title: string, verdict?: Verdict }[]
-  unavailable: string[]  // Empty if all tests can run.
+  tests: { finishedSteps: number, id: string, milliseconds: number, remark?: string, state: TestState, steps: number, title: string, verdict?: Verdict }[]  // The selected tests, in the order of the catalog.
+  unavailable: string[]  // Empty if all tests can run. Always empty since version 0.2.0.
   verdict?: Verdict  // Set when the validation has finished.
 }
 
@@ -967,15 +991,15 @@ interface VirtualMachine {
   definition: VMDefinition
   detached?: VMDisk[]  // Detached disks, which keep their data.
   extents: Record<string, { byteCount: number, byteOffset: number, disk: string }>  // First extent of each disk, by disk name. Most disks have only one extent.
-  firmwareVariables?: { byteCount: number, byteOffset: number, disk: string }
-  hasJournal?: boolean  // Whether the VM has a journal with recovery points of replication.
+  firmwareVariables?: { byteCount: number, byteOffset: number, disk: string }  // Extent of the UEFI variables. Only for a UEFI VM.
+  hasJournal?: boolean  // Whether the VM has a journal with recovery points of replication. Requires configuration level 15.
   isIncomplete?: boolean  // True while the VM is being created or deleted. Otherwise absent.
   moreExtents?: Record<string, { byteCount: number, byteOffset: number, disk: string }[]>  // Additional extents of disks that have grown.
   moves?: Record<string, { extents: { byteCount: number, byteOffset: number, disk: string }[], isDone: boolean }>  // Disks that are being moved to another volume, by disk name.
-  origin?: { id: string, repository: string }  // Backup that supplies the data that has not been restored to the disks yet.
-  ownershipSlot: { disk: string, index: number }
-  partialSnapshot?: string  // Snapshot that is being created or deleted and cannot be used.
-  pendingRemovals?: ({ kind: 'disk' | 'adapter', name: string })[]  // Devices that the guest was asked to release. They stay in the definition until the guest releases them.
+  origin?: { id: string, repository: string }  // Backup that supplies the data that has not been restored to the disks yet. Requires configuration level 8.
+  ownershipSlot: { disk: string, index: number }  // Location of the ownership record, which names the node that is allowed to run the VM.
+  partialSnapshot?: string  // Snapshot that is being created or deleted and cannot be used. Requires configuration level 6.
+  pendingRemovals?: ({ kind: 'disk' | 'adapter', name: string })[]  // Devices that the guest was asked to release. They stay in the definition until the guest releases them. Requires configuration level 22.
   reverting?: string  // Snapshot that the disks are being reverted to.
 }
 

@@ -68,7 +68,7 @@ package enum VMSettings {
             "CPU features to add to the model, by their QEMU names, such as aes or pcid."),
         .init(
             "firmware", "Firmware", .value(\.firmware, .firmware), default: "bios", defaultNote: "uefi for Windows, Secure Boot or a TPM",
-            "Firmware that boots the guest. A definition file can also specify a direct kernel boot."),
+            "Firmware that boots the guest. For a direct kernel boot, a file has { kernel: PATH, initrd: PATH, commandLine: TEXT }."),
         .init("disks", "Disks", .opaque(\.disks[unless: []], .section, "list"), applies: .ifPossible, "Disks, in boot order."),
         .init(
             "cdrom", "CD-ROM drives", .list(\.cdroms, .drive), json: "cdroms", level: 4, applies: .ifPossible,
@@ -125,7 +125,7 @@ package enum VMSettings {
         .init(
             "bandwidth", "Bandwidth limit", .optional(\.bytesPerSecondLimit, DeviceLimit.bandwidth.format("RATE"), nilMeans: 0),
             json: "bytesPerSecondLimit", level: 14, applies: .immediately,
-            "Maximum rate of reads and writes together, a multiple of 1 MiB/s."),
+            "Maximum rate of reads and writes together, in whole MiB/s, such as 50MiB/s."),
     ]
 
     package static let adapter: [Setting<VMInterface>] = [
@@ -139,7 +139,7 @@ package enum VMSettings {
             "Cluster network that the adapter is connected to."),
         .init(
             "bridge", "Bridge", .optional(\.bridge[unless: ""], .text(.word, "BRIDGE")), applies: .immediately, isSettable: false,
-            "Host bridge that the adapter is connected to, if it has no network. The bridge must exist on every node."),
+            "Host bridge that the adapter is connected to. It must exist on every node. Empty if the adapter has a network."),
         .init(
             "port", "Port", .opaque(\.port, .state), level: 4, applies: .never, "Device slot, if it differs from the position in the list."),
         .init(
@@ -153,7 +153,7 @@ package enum VMSettings {
             "Queue pairs (multiqueue), 1 to 16."),
         .init(
             "rate", "Rate limit", .optional(\.bitsPerSecondLimit, DeviceLimit.rate.format("RATE"), nilMeans: 0), json: "bitsPerSecondLimit",
-            level: 14, applies: .immediately, "Maximum rate in each direction, a multiple of 1 Mbit/s."),
+            level: 14, applies: .immediately, "Maximum rate in each direction, in whole Mbit/s, such as 100Mbit/s."),
         .init(
             "macFilter", "MAC filter", .optional(\.hasMACFilter, .boolean, nilMeans: false), json: "hasMACFilter", default: "true",
             level: 7, applies: .immediately, "Whether the guest can send only from the MAC addresses of the VM."),
