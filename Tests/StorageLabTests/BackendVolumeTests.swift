@@ -83,7 +83,12 @@ struct BackendVolumeTests {
         let (second, ceph) = (shell.lab.nodes[1], try shell.lab.ceph())
         let token = try await NodeClient(socketPath: second.apiSocket).call(Endpoints.makeToken, body: TokenRequest()).token
         let join = "apus node add \(token) --skip-validation"
-        try await shell.refuse(join, with: "apus disk drain local")
+        let refusal = try await shell.run("apus node add \(token)", succeeds: false)
+        #expect(refusal.contains("apus disk drain local") && !refusal.contains("Validat"), "\(refusal)")
+        let error = await #expect(throws: APIError.self) {
+            try await shell.client.call(Endpoints.addNode, body: AddNodeRequest(token: token))
+        }
+        #expect(error?.message.contains("apus disk drain local") == true)
         try await shell.refuse("apus disk remove local", with: "VM one")
         try await shell.run("apus disk drain local; apus disk remove local; test -s \(shell.lab.localVolumePath("local"))")
         try await second.cut(.storage)

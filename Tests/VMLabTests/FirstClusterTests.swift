@@ -21,7 +21,8 @@ struct FirstClusterTests {
     func play() async throws {
         try await follow(["first-cluster.md", "templates.md"]) { page in
             guard page.name == "first-cluster.md" else { return }
-            let client = NodeClient(socketPath: try await Lab.open(prefix: labPrefix.own).node("n1").apiSocket).waiting(.seconds(60))
+            try #require(page.steps.count > 10)
+            let client = try await Lab.open(prefix: labPrefix.own).node("n1").client.waiting(.seconds(60))
             try await checkValidation(client)
             try await checkJournal(client)
             await client.close()
@@ -42,7 +43,7 @@ struct FirstClusterTests {
         defer { try? FileManager.default.removeItem(at: folder) }
         try await TestLab.run(prefix: labPrefix.own) {
             for page in pages {
-                try #require(page.steps.count > 5 && page.files.count == 1, "\(page.name)")
+                try #require(page.files.count == 1, "\(page.name)")
                 for (name, text) in page.files { try Data(text.utf8).write(to: folder.appending(path: name)) }
                 try await play(page.steps, in: folder)
                 try await check(page)
