@@ -53,8 +53,10 @@ export function withSettings(definition, table, form) {
     if (text === undefined || text === textOf(field)) continue
     const current = Reflect.get(owner, setting.property)
     const words = setting.isList ? text.split(/[\s,]+/).filter(Boolean) : [text || (setting.defaultValue ?? '')].filter(Boolean)
-    const values = words.filter(word => word !== setting.absentValue).map(word => setting.type === 'boolean' ? word === 'true' : ['integer', 'size'].includes(setting.type) ? Number(word)
-      : typeof current === 'object' && !setting.isList ? { [word]: {} } : word)
+    const values = words.filter(word => word !== setting.absentValue).map(word =>
+      setting.type === 'boolean' ? word === 'true'
+        : setting.type === 'integer' || setting.type === 'size' ? Number(word)
+        : typeof current === 'object' && !setting.isList ? { [word]: {} } : word)
     Reflect.set(owner, setting.property, setting.isList && values.length ? values : values[0])
   }
   // As in `apus vm set`. The node restores the enrolled keys if the VM keeps Secure Boot.

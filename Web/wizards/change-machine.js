@@ -78,7 +78,7 @@ function ChangeWizard({ machine, reload }) {
   return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{
     title: 'Hardware and devices', word: 'Save', next: save, isReady: Boolean(command) && isFree && isComplete(form, known) && hasValidMaximums(form),
     show: () => together(
-      h(Fields, { machine, known, basis, table, form, set: part => setForm({ ...form, ...part }) }),
+      h(Fields, { machine, known, basis, table, isLoading: !tableProblem, form, set: part => setForm({ ...form, ...part }) }),
       h(Problem, { text: problem || (tableProblem ?? ''), reload }),
       command && h(ShellLine, { command })),
   }] })
@@ -101,11 +101,11 @@ function commandOf(name, form, basis, table) {
 
 /**
  * @param {{
- *   machine: VMStatus, known: MachineForm['disks'], basis: VMDefinition, table?: VMSettingTable, form: MachineForm,
- *   set: (part: Partial<MachineForm>) => void
+ *   machine: VMStatus, known: MachineForm['disks'], basis: VMDefinition, table?: VMSettingTable, isLoading: boolean,
+ *   form: MachineForm, set: (part: Partial<MachineForm>) => void
  * }} props
  */
-function Fields({ machine, known, basis, table, form, set }) {
+function Fields({ machine, known, basis, table, isLoading, form, set }) {
   const cluster = useCluster()
   const { name, disks } = machine.machine.definition
   const inUse = isOn(machine) ? disks.map(disk => disk.name) : []
@@ -125,6 +125,8 @@ function Fields({ machine, known, basis, table, form, set }) {
     key: `${index}/${key}`, label, value: form.limits[key] ?? '', set: text => set({ limits: { ...form.limits, [key]: text } }),
     unit, attributes: { ...!unit && { type: 'number', min: 1 }, placeholder: 'Unlimited' },
   })
+  // It has the devices of the form.
+  const unedited = changed({ ...form, settings: {} }, basis)
   /** @param {string} key @param {string} text */
   const setSetting = (key, text) => {
     const settings = { ...form.settings, [key]: text }
@@ -162,8 +164,10 @@ function Fields({ machine, known, basis, table, form, set }) {
       form.interfaces.map(({ name }, index) => limit(`rate.${name}`, `Adapter ${name} (Mbit/s)`, index, 'Mbit/s'))),
     h(Part, { title: 'Boot order', time: times.hardware }),
     h(BootOrder, { boot: form.boot, devices: bootDevices(form), set: boot => set({ boot }) }),
+    h(Part, { title: 'System' }),
+    !table && h('p.quiet', isLoading ? 'Loading the settings…' : 'These settings are not available.'),
+    h(SettingFields, { fields: settingFields(table, unedited), form: form.settings, isRunning: isOn(machine), set: setSetting }),
     h(Part, { title: 'Options' }),
-    h(SettingFields, { fields: settingFields(table, changed({ ...form, settings: {} }, basis)), form: form.settings, isRunning: isOn(machine), set: setSetting }),
     h(CheckField, { label: 'Enable display (VNC)', hint: times.hardware, isOn: form.vnc, set: vnc => set({ vnc }) }),
     h(CheckField, { label: 'Restart after a crash', hint: times.restarts, isOn: form.restarts, set: restarts => set({ restarts }) }),
     'uefi' in changed(form, basis, table).firmware && h(SecurityFields, { form, set, hint: `${times.hardware ?? ''} After a change, BitLocker may ask for its recovery key.`.trim() }),

@@ -70,19 +70,19 @@ extension VMDefinition {
         effective.pciLayout = machineType.hasPrefix("pc-q35-") ? pciLayout ?? .rootPorts : nil
         var fields = Self.fields(VMSettings.vm, of: effective) + firmware.kernelFields
         // The lines for a device combine these settings. Any other setting gets its own line.
-        let combined = "name size thin bus iops bandwidth mac network bridge vlans model queues rate macFilter addresses".split(
-            separator: " ")
+        let diskKeys = ["name", "size", "thin", "bus", "iops", "bandwidth"]
+        let adapterKeys = ["name", "mac", "network", "bridge", "vlans", "model", "queues", "rate", "macFilter", "addresses"]
         for disk in disks {
             let size = Quantity.text(mebibytes: disk.byteCount >> 20)
             fields.append(("disk \(disk.name)", size + (disk.isThin == true ? ", thin" : "") + disk.busSuffix))
             if let limit = disk.limitText { fields.append(("limit of disk \(disk.name)", limit)) }
-            fields += Self.fields(VMSettings.disk.filter { !combined.contains($0.info.key[...]) }, of: disk, suffix: ".\(disk.name)")
+            fields += Self.fields(VMSettings.disk.filter { !diskKeys.contains($0.key) }, of: disk, suffix: ".\(disk.name)")
         }
         for adapter in interfaces {
             let name = adapter.name
             fields.append(("network \(name)", "\(adapter.place), \(adapter.mac)\(adapter.deviceSuffix), sends from \(adapter.senders)"))
             if let limit = adapter.limitText { fields.append(("limit of network \(name)", limit)) }
-            fields += Self.fields(VMSettings.adapter.filter { !combined.contains($0.info.key[...]) }, of: adapter, suffix: ".\(name)")
+            fields += Self.fields(VMSettings.adapter.filter { !adapterKeys.contains($0.key) }, of: adapter, suffix: ".\(name)")
         }
         return fields
     }
