@@ -13,11 +13,18 @@ public enum JSONValue: Hashable, Sendable, Codable {
     /// Lists and objects in each other. Reading a value takes the longer the deeper it lies, and anybody may send one.
     public static let maximumDepth = 64
 
-    /// - Throws: Also for what is nested deeper than ``maximumDepth``.
+    /// The key of an `Int` in a decoder's `userInfo` that replaces ``maximumDepth``.
+    public static var maximumDepthKey: CodingUserInfoKey {
+        guard let key = CodingUserInfoKey(rawValue: "JSONValue.maximumDepth") else { preconditionFailure("Every string is a valid key.") }
+        return key
+    }
+
+    /// - Throws: Also for a value that is nested too deeply.
     public init(from decoder: any Decoder) throws {
-        guard decoder.codingPath.count <= Self.maximumDepth else {
+        let limit = decoder.userInfo[Self.maximumDepthKey] as? Int ?? Self.maximumDepth
+        guard decoder.codingPath.count <= limit else {
             throw DecodingError.dataCorrupted(
-                .init(codingPath: [], debugDescription: "The value is nested more than \(Self.maximumDepth) levels deep."))
+                .init(codingPath: [], debugDescription: "The value is nested more than \(limit) levels deep."))
         }
         let container = try decoder.singleValueContainer()
         // The order matters: JSON has one kind of number, and whole ones should stay whole.

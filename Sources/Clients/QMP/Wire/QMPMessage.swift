@@ -1,3 +1,4 @@
+import ClusterModel
 import Foundation
 
 /// One line from QEMU (qmp-spec.txt, section 2).
@@ -32,6 +33,7 @@ enum QMPMessage {
         }
         do {
             let decoder = JSONDecoder()
+            decoder.userInfo[JSONValue.maximumDepthKey] = Self.maximumDepth
             switch try decoder.decode(Envelope.self, from: line) {
             case .greeting(let greeting): self = .greeting(greeting)
             case .success(let id): self = .success(id: id)
