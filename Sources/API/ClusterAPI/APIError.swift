@@ -1,8 +1,8 @@
 import ClusterModel
 
 /// What went wrong with a request: what happened, on which node, and what to do, in sentences an operator can act on.
-public struct APIError: Error, Hashable, Sendable, Codable, CustomStringConvertible {
-    public enum Code: String, Hashable, Sendable, Codable, CaseIterable {
+public struct APIError: Error, Hashable, CustomStringConvertible, Described {
+    public enum Code: String, Hashable, CaseIterable, Described {
         /// The request itself is wrong; HTTP 400.
         case invalid
         /// Nobody has signed in, or the session has ended; HTTP 401.

@@ -1,7 +1,7 @@
 import ClusterModel
 import Foundation
 
-public struct ChangeMachineRequest: Hashable, Sendable, Codable {
+public struct ChangeMachineRequest: Hashable, Described {
     /// The new definition. An omitted disk is detached: it stays on its volume, and you can attach it again by its name.
     public var definition: VMDefinition
     /// The definition that your change is based on. If the VM has changed since then, the request changes nothing. Absent to skip this
@@ -18,7 +18,7 @@ public struct ChangeMachineRequest: Hashable, Sendable, Codable {
 }
 
 /// A deleted machine that can be had back.
-public struct DeletedMachineStatus: Hashable, Sendable, Codable {
+public struct DeletedMachineStatus: Hashable, Described {
     public var definition: VMDefinition
     public var deletedAt: Date
     /// User who deleted the VM.
@@ -33,20 +33,20 @@ public struct DeletedMachineStatus: Hashable, Sendable, Codable {
     }
 }
 
-public struct RestoreMachineRequest: Hashable, Sendable, Codable {
+public struct RestoreMachineRequest: Hashable, Described {
     /// Absent for the VM's previous name. Under a different name, network adapters whose MAC address is in use get a new address.
     public var name: VMName?
     public init(name: VMName? = nil) { self.name = name }
 }
 
-public struct BackupRequest: Hashable, Sendable, Codable {
+public struct BackupRequest: Hashable, Described {
     /// Absolute path of a directory on the owner node. It is created if it does not exist.
     public var folder: String
     public init(folder: String) { self.folder = folder }
 }
 
 /// A machine as files.
-public struct MachineBackup: Hashable, Sendable, Codable {
+public struct MachineBackup: Hashable, Described {
     /// Node that stores the files.
     public var node: NodeName
     /// Path of the VM definition file.
@@ -60,7 +60,7 @@ public struct MachineBackup: Hashable, Sendable, Codable {
     }
 }
 
-public struct MoveDisksRequest: Hashable, Sendable, Codable {
+public struct MoveDisksRequest: Hashable, Described {
     /// Label of the destination volume.
     public var volume: String
     /// Names of the disks to move. Absent for all disks.
@@ -74,7 +74,7 @@ public struct MoveDisksRequest: Hashable, Sendable, Codable {
     }
 }
 
-public struct SnapshotRequest: Hashable, Sendable, Codable {
+public struct SnapshotRequest: Hashable, Described {
     public var name: SnapshotName
     /// One line of at most 500 characters.
     public var description: String?
@@ -87,7 +87,7 @@ public struct SnapshotRequest: Hashable, Sendable, Codable {
 }
 
 /// What a machine's disks were at an earlier time.
-public struct MachineSnapshot: Hashable, Sendable, Codable {
+public struct MachineSnapshot: Hashable, Described {
     public var name: SnapshotName
     public var takenAt: Date
     /// The user's description; nil for none.
@@ -124,7 +124,7 @@ public struct MachineSnapshot: Hashable, Sendable, Codable {
 
 // MARK: Images
 
-public struct AddImageRequest: Hashable, Sendable, Codable {
+public struct AddImageRequest: Hashable, Described {
     public var name: ImageName
     /// Path of a disk image on the node that handles the request, or an http(s):// URL that the node downloads.
     public var path: String
@@ -138,7 +138,7 @@ public struct AddImageRequest: Hashable, Sendable, Codable {
 }
 
 /// A line of `apus image list`.
-public struct ImageStatus: Hashable, Sendable, Codable {
+public struct ImageStatus: Hashable, Described {
     public var name: ImageName
     /// Label of the volume that stores the image.
     public var volume: String
@@ -190,7 +190,7 @@ public enum RoomOrder: Hashable, Sendable, Codable {
 }
 
 /// What is so afterwards.
-public struct RoomGrant: Hashable, Sendable, Codable {
+public struct RoomGrant: Hashable, Described {
     public var machine: VirtualMachine?
     public var image: LibraryImage?
     public init(machine: VirtualMachine? = nil, image: LibraryImage? = nil) {

@@ -2,7 +2,7 @@ import ClusterModel
 import Foundation
 
 /// Whose right to write is taken, and what was known of that node. A node that knows something else of it refuses.
-public struct FenceOrder: Hashable, Sendable, Codable {
+public struct FenceOrder: Hashable, Described {
     public var node: NodeID
     public var isUp: Bool
     /// Index of the configuration log entry that recorded the node failure.
@@ -19,13 +19,13 @@ public struct FenceOrder: Hashable, Sendable, Codable {
     }
 }
 
-public struct FenceReply: Hashable, Sendable, Codable {
+public struct FenceReply: Hashable, Described {
     /// How the node was fenced, for the event log.
     public var proof: String
     public init(proof: String) { self.proof = proof }
 }
 
-public struct CreateMachineRequest: Hashable, Sendable, Codable {
+public struct CreateMachineRequest: Hashable, Described {
     public var definition: VMDefinition
     /// Volume label. Absent for the volume with the most free space.
     public var volume: String?
@@ -55,7 +55,7 @@ public struct CreateMachineRequest: Hashable, Sendable, Codable {
     }
 }
 
-public struct InitializeDiskRequest: Hashable, Sendable, Codable {
+public struct InitializeDiskRequest: Hashable, Described {
     public var disk: DiskID
     /// Label for the new volume.
     public var label: String
@@ -68,7 +68,7 @@ public struct InitializeDiskRequest: Hashable, Sendable, Codable {
     }
 }
 
-public struct AllocationRequest: Hashable, Sendable, Codable {
+public struct AllocationRequest: Hashable, Described {
     public var definition: VMDefinition
     public var volume: String?
     public var owner: NodeName
@@ -135,7 +135,7 @@ public struct IncomingOffer: Hashable, Sendable, Codable {
     }
 }
 
-public struct IncomingReady: Hashable, Sendable, Codable {
+public struct IncomingReady: Hashable, Described {
     /// IP address on the migration network.
     public var address: String
     public var port: Int
@@ -152,13 +152,13 @@ public struct IncomingReady: Hashable, Sendable, Codable {
     }
 }
 
-public struct IncomingCheck: Hashable, Sendable, Codable {
+public struct IncomingCheck: Hashable, Described {
     /// Problems that prevent the migration. Empty if the node can receive the VM.
     public var refusals: [String]
     public init(refusals: [String]) { self.refusals = refusals }
 }
 
-public struct ResumeRequest: Hashable, Sendable, Codable {
+public struct ResumeRequest: Hashable, Described {
     public var migration: UUID
     /// The epoch that was committed for the destination.
     public var epoch: UInt64
@@ -194,7 +194,7 @@ public struct CapturedFrame: Hashable, Sendable, Codable {
     }
 }
 
-public struct ResumeReply: Hashable, Sendable, Codable {
+public struct ResumeReply: Hashable, Described {
     /// Time from the resume command until QEMU's RESUME event.
     public var resumeMilliseconds: Double
     /// Set if the received copy no longer existed. Ownership was returned to the source with this epoch.
@@ -217,7 +217,7 @@ public struct ResumeReply: Hashable, Sendable, Codable {
     }
 }
 
-public struct FrameDelivery: Hashable, Sendable, Codable {
+public struct FrameDelivery: Hashable, Described {
     public var migration: UUID
     public var frames: [CapturedFrame]
     /// The number of frames of this migration that precede ``frames``, so that a repeated request delivers nothing twice.
@@ -233,7 +233,7 @@ public struct FrameDelivery: Hashable, Sendable, Codable {
     }
 }
 
-public struct FrameReply: Hashable, Sendable, Codable {
+public struct FrameReply: Hashable, Described {
     /// Time from resuming the VM on the destination until the guest's first frame. Absent until it sends one.
     public var firstFrameMilliseconds: Double?
     /// The number of this migration's frames that were written to the guest's taps so far. Older versions omit it.
@@ -247,7 +247,7 @@ public struct FrameReply: Hashable, Sendable, Codable {
     }
 }
 
-public struct IncomingState: Hashable, Sendable, Codable {
+public struct IncomingState: Hashable, Described {
     public enum Phase: String, Hashable, Sendable, Codable {
         case waiting
         case receiving
@@ -265,7 +265,7 @@ public struct IncomingState: Hashable, Sendable, Codable {
     }
 }
 
-public struct LinkTestReady: Hashable, Sendable, Codable {
+public struct LinkTestReady: Hashable, Described {
     public var address: String
     public var port: Int
     public init(address: String, port: Int) {

@@ -1,7 +1,7 @@
 import ClusterModel
 
 /// How long a guest is predicted to pause when a snapshot of its disks is created or deleted.
-public struct SnapshotEstimate: Hashable, Sendable, Codable {
+public struct SnapshotEstimate: Hashable, Described {
     /// Predicted pause, without the time to save the memory. Zero for a stopped VM.
     public var pauseSeconds: Double
     /// Present if the pause exceeds one second.

@@ -2,7 +2,7 @@ import ClusterModel
 public import Foundation
 
 /// One line for whoever keeps a copy of the cluster: everything at first, then only what is different from the line before.
-public struct ClusterChanges: Hashable, Sendable, Codable {
+public struct ClusterChanges: Hashable, Described {
     public var cluster: ClusterStatusReport?
     public var nodes: [NodeStatus]?
     public var machines: [VMStatus]?
@@ -42,11 +42,11 @@ public struct ClusterChanges: Hashable, Sendable, Codable {
 }
 
 /// What a migration would cost to each node that could take the machine.
-public struct PlanMigrationsRequest: Hashable, Sendable, Codable {
+public struct PlanMigrationsRequest: Hashable, Described {
     public var kind: MigrationKind
     public init(kind: MigrationKind) { self.kind = kind }
 }
-public struct DestinationPlan: Hashable, Sendable, Codable {
+public struct DestinationPlan: Hashable, Described {
     public var node: NodeName
     /// Absent if no estimate is available.
     public var plan: MigrationPlan?

@@ -2,8 +2,8 @@ import ClusterModel
 public import Foundation
 
 /// Work that takes a while, whoever asked for it and whichever node does it.
-public struct ClusterTask: Hashable, Sendable, Codable, Identifiable {
-    public enum Kind: String, Hashable, Sendable, Codable, CaseIterable {
+public struct ClusterTask: Hashable, Identifiable, Described {
+    public enum Kind: String, Hashable, CaseIterable, Described {
         /// A machine moves; ``subject`` is its name.
         case migration
         /// A machine is made; ``subject`` is its name.
@@ -16,7 +16,7 @@ public struct ClusterTask: Hashable, Sendable, Codable, Identifiable {
         /// (Nodes of an earlier version would not understand a further kind.)
         case change
     }
-    public enum Outcome: String, Hashable, Sendable, Codable, CaseIterable { case done, failed, cancelled }
+    public enum Outcome: String, Hashable, CaseIterable, Described { case done, failed, cancelled }
 
     /// ID of the task, and of its migration, validation or cluster operation. For a VM creation, the ID of the VM.
     public var id: UUID

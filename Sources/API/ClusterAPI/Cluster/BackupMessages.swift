@@ -2,7 +2,7 @@ import ClusterModel
 import Foundation
 
 /// The body of ``Endpoints/restoreCluster``, and a part of ``CreateClusterRequest``.
-public struct RestoreClusterRequest: Hashable, Sendable, Codable {
+public struct RestoreClusterRequest: Hashable, Described {
     /// Contents of the backup file.
     ///
     /// The format is ``ClusterBackupFile``.

@@ -1,7 +1,7 @@
 import ClusterModel
 import Foundation
 
-public struct SetBackupPlanRequest: Hashable, Sendable, Codable {
+public struct SetBackupPlanRequest: Hashable, Described {
     /// The plan. Without a time zone, it gets the time zone of the node that handles the request.
     public var plan: BackupPlan
     /// Key of the repository, if the cluster does not have it. It is tested before it is stored.
@@ -22,7 +22,7 @@ public struct SetBackupPlanRequest: Hashable, Sendable, Codable {
 }
 
 /// What ``SetBackupPlanRequest`` would do to existing backups.
-public struct BackupPlanPreview: Hashable, Sendable, Codable {
+public struct BackupPlanPreview: Hashable, Described {
     /// The backups that the next run would delete because of the change, oldest first.
     public var deleted: [KeptBackup]
     /// Number of backups that other clusters created under the plan's name. They are not pruned.
@@ -36,7 +36,7 @@ public struct BackupPlanPreview: Hashable, Sendable, Codable {
 }
 
 /// Selects one backup of a VM.
-public struct BackupSelection: Hashable, Sendable, Codable {
+public struct BackupSelection: Hashable, Described {
     /// The current or a former name of the VM.
     public var machine: VMName
     /// Selects the newest backup at or before this time.
@@ -57,7 +57,7 @@ public struct BackupSelection: Hashable, Sendable, Codable {
     }
 }
 
-public struct BackupKey: Hashable, Sendable, Codable {
+public struct BackupKey: Hashable, Described {
     public var key: Secret
     /// Keys of the repositories that use a different key, by location.
     public var repositories: [String: Secret]?
@@ -65,7 +65,7 @@ public struct BackupKey: Hashable, Sendable, Codable {
 }
 
 /// A line of `apus backup list`, and all of `apus backup show`.
-public struct BackupPlanStatus: Hashable, Sendable, Codable {
+public struct BackupPlanStatus: Hashable, Described {
     public var plan: BackupPlan
     /// Send it with a change, to protect against concurrent changes.
     public var revision: Revision?
@@ -83,7 +83,7 @@ public struct BackupPlanStatus: Hashable, Sendable, Codable {
     public var repository: RepositoryStatus?
 
     /// The last run, or the one under way.
-    public struct Run: Hashable, Sendable, Codable {
+    public struct Run: Hashable, Described {
         public var beganAt: Date
         public var endedAt: Date?
         /// Number of VMs that were backed up.
@@ -100,7 +100,7 @@ public struct BackupPlanStatus: Hashable, Sendable, Codable {
             self.problem = problem
         }
     }
-    public struct Machine: Hashable, Sendable, Codable {
+    public struct Machine: Hashable, Described {
         public var name: VMName
         /// Point in time of the newest backup.
         public var backedUpAt: Date?
@@ -131,7 +131,7 @@ public struct BackupPlanStatus: Hashable, Sendable, Codable {
 }
 
 /// A backup in a repository.
-public struct KeptBackup: Hashable, Sendable, Codable {
+public struct KeptBackup: Hashable, Described {
     /// ID of the restic snapshot.
     public var id: String
     /// Point in time of the backup.
@@ -157,7 +157,7 @@ public struct KeptBackup: Hashable, Sendable, Codable {
     }
 }
 
-public struct RestoreBackupRequest: Hashable, Sendable, Codable {
+public struct RestoreBackupRequest: Hashable, Described {
     /// Current name of the VM, or its name at the time of the backup.
     public var machine: VMName
     /// Selects the newest backup at or before this time. Absent for the newest backup.
@@ -180,7 +180,7 @@ public struct RestoreBackupRequest: Hashable, Sendable, Codable {
     }
 }
 
-public struct RestoreFilesRequest: Hashable, Sendable, Codable {
+public struct RestoreFilesRequest: Hashable, Described {
     /// Current name of the VM, or its name at the time of the backup.
     public var machine: VMName
     /// Selects the newest backup at or before this time. Absent for the newest backup.
@@ -202,7 +202,7 @@ public struct RestoreFilesRequest: Hashable, Sendable, Codable {
     }
 }
 
-public struct RestoredFiles: Hashable, Sendable, Codable {
+public struct RestoredFiles: Hashable, Described {
     public var backup: KeptBackup
     public var node: NodeName
     public var folder: String
@@ -213,7 +213,7 @@ public struct RestoredFiles: Hashable, Sendable, Codable {
     }
 }
 
-public struct VerifyBackupRequest: Hashable, Sendable, Codable {
+public struct VerifyBackupRequest: Hashable, Described {
     /// SSH, HTTP, HTTPS, SMB and Remote Desktop.
     public static let usualPorts = [22, 80, 443, 445, 3_389]
     public static let usualSeconds = 300
@@ -252,7 +252,7 @@ public struct VerifyBackupRequest: Hashable, Sendable, Codable {
 }
 
 /// What came of starting a backup. It lies in the repository, too.
-public struct BackupVerification: Hashable, Sendable, Codable {
+public struct BackupVerification: Hashable, Described {
     public var backup: KeptBackup
     public var verifiedAt: Date
     public var node: NodeName

@@ -1,7 +1,7 @@
 import ClusterModel
 
 /// The cluster as one node sees it: `apus cluster status` and `apus cluster quorum`.
-public struct ClusterStatusReport: Hashable, Sendable, Codable {
+public struct ClusterStatusReport: Hashable, Described {
     public var cluster: String
     /// The responding node.
     public var node: NodeName
@@ -128,7 +128,7 @@ public struct ClusterStatusReport: Hashable, Sendable, Codable {
 }
 
 /// What is to change; nil leaves it as it is.
-public struct SetQuorumRequest: Hashable, Sendable, Codable {
+public struct SetQuorumRequest: Hashable, Described {
     public var model: QuorumModel?
     /// Select the quorum model by the number of nodes.
     public var isModelAutomatic: Bool?
@@ -227,7 +227,7 @@ public struct SetMemoryRequest: Hashable, Sendable, Codable {
     public init(percent: Int) { self.percent = percent }
 }
 
-public struct SetWitnessRequest: Hashable, Sendable, Codable {
+public struct SetWitnessRequest: Hashable, Described {
     public var witness: WitnessChoice
     /// Destroy existing data on the disk or in the directory.
     public var force: Bool
@@ -237,7 +237,7 @@ public struct SetWitnessRequest: Hashable, Sendable, Codable {
     }
 }
 
-public struct ForceQuorumRequest: Hashable, Sendable, Codable {
+public struct ForceQuorumRequest: Hashable, Described {
     /// Reason to record in the event log.
     public var reason: String
     public init(reason: String) { self.reason = reason }

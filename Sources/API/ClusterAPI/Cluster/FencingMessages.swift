@@ -1,6 +1,6 @@
 import ClusterModel
 
-public struct FencingReport: Hashable, Sendable, Codable {
+public struct FencingReport: Hashable, Described {
     /// All fencing levels, in the order in which they are tried.
     public var order: [FencingLevel]
     /// The revision of the order.
@@ -33,25 +33,25 @@ public struct FencingReport: Hashable, Sendable, Codable {
     }
 }
 
-public struct FencingOrderRequest: Hashable, Sendable, Codable {
+public struct FencingOrderRequest: Hashable, Described {
     /// Fencing levels to try first. The remaining levels follow in their default order.
     public var order: [FencingLevel]
     public init(order: [FencingLevel]) { self.order = order }
 }
 
-public struct FenceDeviceRequest: Hashable, Sendable, Codable {
+public struct FenceDeviceRequest: Hashable, Described {
     /// Replaces the current fence device. Absent to remove it.
     public var device: FenceDevice?
     public init(device: FenceDevice?) { self.device = device }
 }
 
-public struct FenceAgentFacts: Hashable, Sendable, Codable {
+public struct FenceAgentFacts: Hashable, Described {
     public var options: [String]
     public init(options: [String]) { self.options = options }
 }
 
 /// What one node hears from a fence device.
-public struct FenceDeviceAnswer: Hashable, Sendable, Codable {
+public struct FenceDeviceAnswer: Hashable, Described {
     /// Node that queried the fence device.
     public var node: NodeName
     /// Whether the node that the device controls is powered on. Absent if unknown.

@@ -23,7 +23,7 @@ public struct TokenReply: Hashable, Sendable, Codable {
     }
 }
 
-public struct CreateClusterRequest: Hashable, Sendable, Codable {
+public struct CreateClusterRequest: Hashable, Described {
     public var name: ClusterName
     /// All nodes of the new cluster. If empty, the node that handles the request and the nodes of the join tokens.
     public var nodes: [NodeName]
@@ -50,7 +50,7 @@ public struct CreateClusterRequest: Hashable, Sendable, Codable {
     }
 }
 
-public struct AddNodeRequest: Hashable, Sendable, Codable {
+public struct AddNodeRequest: Hashable, Described {
     public var token: String
     /// Validation result to record in the event log.
     public var validation: PriorValidation?
@@ -61,7 +61,7 @@ public struct AddNodeRequest: Hashable, Sendable, Codable {
 }
 
 /// Whether nodes were validated before they became members, for the history of their cluster.
-public struct PriorValidation: Hashable, Sendable, Codable {
+public struct PriorValidation: Hashable, Described {
     /// ID of the validation run and its report. Absent if validation was skipped.
     public var run: UUID?
     public init(run: UUID?) { self.run = run }
@@ -69,14 +69,14 @@ public struct PriorValidation: Hashable, Sendable, Codable {
 }
 
 /// The body of ``Endpoints/evictNode`` and ``Endpoints/stopNode``.
-public struct ForceRequest: Hashable, Sendable, Codable {
+public struct ForceRequest: Hashable, Described {
     /// Continue even if the node does not respond or is running VMs.
     public var force: Bool
     public init(force: Bool) { self.force = force }
 }
 
 /// The body of ``Endpoints/pauseNode``.
-public struct PauseNodeRequest: Hashable, Sendable, Codable {
+public struct PauseNodeRequest: Hashable, Described {
     /// Also migrate all VMs off the node.
     public var drain: Bool
     /// Pause the node only until it next comes up. VMs that cannot migrate are shut down. They start again when the node is back.
@@ -88,13 +88,13 @@ public struct PauseNodeRequest: Hashable, Sendable, Codable {
 }
 
 /// The body of ``Endpoints/resumeNode``.
-public struct ResumeNodeRequest: Hashable, Sendable, Codable {
+public struct ResumeNodeRequest: Hashable, Described {
     /// Also migrate back the VMs that were drained from the node.
     public var failback: Bool
     public init(failback: Bool) { self.failback = failback }
 }
 
-public struct DestroyClusterRequest: Hashable, Sendable, Codable {
+public struct DestroyClusterRequest: Hashable, Described {
     /// Must match the cluster name. Optional with localOnly.
     public var name: ClusterName?
     /// Only make this node a standalone node.

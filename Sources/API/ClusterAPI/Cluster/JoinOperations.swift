@@ -1,7 +1,7 @@
 import ClusterModel
 import Foundation
 
-public struct JoinPreparation: Hashable, Sendable, Codable {
+public struct JoinPreparation: Hashable, Described {
     /// The 16-byte secret from the node's join token.
     public var secret: Data
     /// Node that sends the request.
@@ -45,12 +45,12 @@ public struct JoinOffer: Hashable, Sendable, Codable {
     }
 }
 
-public struct JoinOrder: Hashable, Sendable, Codable {
+public struct JoinOrder: Hashable, Described {
     public var session: Data
     public init(session: Data) { self.session = session }
 }
 
-public struct MembershipDelivery: Hashable, Sendable, Codable {
+public struct MembershipDelivery: Hashable, Described {
     public var session: Data
     public var bundle: MembershipBundle
     /// The Ceph images that the node must be able to use before it joins; nil for none. They are not stored.
@@ -110,7 +110,7 @@ public struct MembershipBundle: Hashable, Sendable, Codable {
     }
 }
 
-public struct JoinState: Hashable, Sendable, Codable {
+public struct JoinState: Hashable, Described {
     public enum Phase: String, Hashable, Sendable, Codable, CaseIterable {
         /// Told about, nothing delivered.
         case prepared
@@ -137,7 +137,7 @@ public protocol MemberOperations: Sendable {
 }
 
 /// What a member needs so that its Corosync is heard by the others'.
-public struct CorosyncFilesReply: Hashable, Sendable, Codable {
+public struct CorosyncFilesReply: Hashable, Described {
     /// Contents of corosync.conf. Its version identifies the newest copy.
     public var configuration: String
     /// Key of Corosync's links.
@@ -148,8 +148,8 @@ public struct CorosyncFilesReply: Hashable, Sendable, Codable {
     }
 }
 
-public struct MemberOrder: Hashable, Sendable, Codable {
-    public enum Action: String, Hashable, Sendable, Codable, CaseIterable {
+public struct MemberOrder: Hashable, Described {
+    public enum Action: String, Hashable, CaseIterable, Described {
         /// Stop Corosync and the engine, also after a reboot, until started.
         case stop
         case start

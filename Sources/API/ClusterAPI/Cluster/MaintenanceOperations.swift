@@ -7,7 +7,7 @@ public protocol HostOperations: Sendable {
     func work(_ order: HostWork) async throws(APIError)
 }
 
-public struct UpdateClusterRequest: Hashable, Sendable, Codable {
+public struct UpdateClusterRequest: Hashable, Described {
     /// Directory that contains the packages on every host. Absent for the hosts' own package sources.
     public var packages: String?
     /// Codename of the next Debian release, for example trixie. If absent, the hosts stay on their current release.
@@ -21,7 +21,7 @@ public struct UpdateClusterRequest: Hashable, Sendable, Codable {
     }
 }
 
-public struct ClusterUpdateStatus: Hashable, Sendable, Codable {
+public struct ClusterUpdateStatus: Hashable, Described {
     /// Remaining nodes. While the update is in progress, the first one is being updated.
     public var nodes: [NodeName]
     public var isUnderWay: Bool

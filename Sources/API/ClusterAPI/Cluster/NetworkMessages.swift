@@ -1,6 +1,6 @@
 import ClusterModel
 
-public struct NetworkStatus: Hashable, Sendable, Codable {
+public struct NetworkStatus: Hashable, Described {
     public var network: ClusterNetwork
     /// Send it with a change, to protect against concurrent changes.
     public var revision: Revision?
@@ -16,7 +16,7 @@ public struct NetworkStatus: Hashable, Sendable, Codable {
     }
 }
 
-public struct HostNetworkRequest: Hashable, Sendable, Codable {
+public struct HostNetworkRequest: Hashable, Described {
     /// Uplink that Apus is allowed to add to a bridge although it has IP addresses of the host.
     public var take: String?
     /// If true, only preview the changes.
@@ -27,7 +27,7 @@ public struct HostNetworkRequest: Hashable, Sendable, Codable {
     }
 }
 
-public struct HostNetworkReport: Hashable, Sendable, Codable {
+public struct HostNetworkReport: Hashable, Described {
     public var node: NodeName
     /// Commands that were run, or that would be run.
     public var steps: [String]

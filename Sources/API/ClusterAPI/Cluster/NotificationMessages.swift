@@ -1,6 +1,6 @@
 import ClusterModel
 
-public struct ReceiverStatus: Hashable, Sendable, Codable {
+public struct ReceiverStatus: Hashable, Described {
     /// The receiver, without its secret or password.
     public var receiver: NotificationReceiver
     /// Whether a secret or password is set. Its value is never returned.
@@ -21,7 +21,7 @@ public struct ReceiverStatus: Hashable, Sendable, Codable {
     }
 }
 
-public struct SetReceiverRequest: Hashable, Sendable, Codable {
+public struct SetReceiverRequest: Hashable, Described {
     /// Replaces any receiver with the same name.
     public var receiver: NotificationReceiver
     /// Keep the current secret or password. Allowed only if the destination does not change.
@@ -33,7 +33,7 @@ public struct SetReceiverRequest: Hashable, Sendable, Codable {
 }
 
 /// What one node hears from a receiver.
-public struct ReceiverAnswer: Hashable, Sendable, Codable {
+public struct ReceiverAnswer: Hashable, Described {
     /// The node that sent the test.
     public var node: NodeName
     /// Response of the receiver. Absent if it did not accept the test.

@@ -1,7 +1,7 @@
 import ClusterModel
 
 /// Asks a node not to continue without the sender for a short time.
-public struct PeerLeaseRequest: Hashable, Sendable, Codable {
+public struct PeerLeaseRequest: Hashable, Described {
     /// The sender.
     public var node: NodeID
     /// The version of the newest vote table that the sender knows.
@@ -13,5 +13,3 @@ public struct PeerLeaseRequest: Hashable, Sendable, Codable {
         self.votesVersion = votesVersion
     }
 }
-
-extension PeerLeaseRequest: Described {}

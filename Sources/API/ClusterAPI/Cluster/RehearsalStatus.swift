@@ -2,7 +2,7 @@ import ClusterModel
 import Foundation
 
 /// A rehearsal schedule with its last result.
-public struct RehearsalStatus: Hashable, Sendable, Codable {
+public struct RehearsalStatus: Hashable, Described {
     public var schedule: RehearsalSchedule
     public var revision: Revision
     public var verdict: RehearsalVerdict
@@ -30,6 +30,6 @@ public struct RehearsalStatus: Hashable, Sendable, Codable {
 }
 
 /// The state of a rehearsal schedule. It is `pending` until the first result.
-public enum RehearsalVerdict: String, Hashable, Sendable, Codable, CaseIterable {
+public enum RehearsalVerdict: String, Hashable, CaseIterable, Described {
     case pending, passed, failed, overdue
 }

@@ -2,7 +2,7 @@ import ClusterModel
 import Foundation
 
 /// The request of ``Endpoints/addReplicas``.
-public struct AddReplicasRequest: Hashable, Sendable, Codable {
+public struct AddReplicasRequest: Hashable, Described {
     /// A tag also creates a rule for VMs that get the tag later.
     public var selection: VMSelection
     /// Omit it to keep the current site.
@@ -16,7 +16,7 @@ public struct AddReplicasRequest: Hashable, Sendable, Codable {
 }
 
 /// The request of ``Endpoints/removeReplicas``.
-public struct RemoveReplicasRequest: Hashable, Sendable, Codable {
+public struct RemoveReplicasRequest: Hashable, Described {
     /// A tag also removes its rule.
     public var selection: VMSelection
     /// Must be true if the selection contains a replica.
@@ -32,7 +32,7 @@ public struct RemoveReplicasRequest: Hashable, Sendable, Codable {
 }
 
 /// A ``ReplicationRule`` with the name of its site.
-public struct ReplicationRuleStatus: Hashable, Sendable, Codable {
+public struct ReplicationRuleStatus: Hashable, Described {
     public var tag: MachineTag
     public var site: String
     public var settings: ReplicationSettings
@@ -46,7 +46,7 @@ public struct ReplicationRuleStatus: Hashable, Sendable, Codable {
 }
 
 /// The reply of ``Endpoints/syncReplica``.
-public struct ReplicaSyncResult: Hashable, Sendable, Codable {
+public struct ReplicaSyncResult: Hashable, Described {
     /// ID of the new recovery point.
     public var point: UUID
     public var capturedAt: Date

@@ -2,7 +2,7 @@ import ClusterModel
 import Foundation
 
 /// A repository that the cluster knows.
-public struct RepositoryStatus: Hashable, Sendable, Codable {
+public struct RepositoryStatus: Hashable, Described {
     /// A path or an address.
     public var location: String
     /// restic's ID of the repository.
@@ -23,7 +23,7 @@ public struct RepositoryStatus: Hashable, Sendable, Codable {
     public var s3: S3Settings?
 
     /// A backup that cannot be restored.
-    public struct Damaged: Hashable, Sendable, Codable {
+    public struct Damaged: Hashable, Described {
         /// The backup ID.
         public var id: String
         /// Absent for a backup of the configuration.
@@ -47,7 +47,7 @@ public struct RepositoryStatus: Hashable, Sendable, Codable {
 }
 
 /// A location and its credentials.
-public struct RepositoryAccess: Hashable, Sendable, Codable {
+public struct RepositoryAccess: Hashable, Described {
     /// A path or an address.
     public var location: String
     /// The encryption key. Absent for the key that the cluster has for the location.
@@ -68,7 +68,7 @@ public struct RepositoryAccess: Hashable, Sendable, Codable {
 }
 
 /// What one node finds at a location.
-public struct RepositoryProbe: Hashable, Sendable, Codable {
+public struct RepositoryProbe: Hashable, Described {
     /// The ID of the repository; nil if the node cannot open one.
     public var id: String?
     /// Why the node cannot open it.
@@ -88,7 +88,7 @@ public struct RepositoryProbe: Hashable, Sendable, Codable {
 }
 
 /// The body of ``Endpoints/removeRepository``.
-public struct RemoveRepositoryRequest: Hashable, Sendable, Codable {
+public struct RemoveRepositoryRequest: Hashable, Described {
     /// The location of the repository.
     public var location: String
     /// Creates the request.
@@ -96,7 +96,7 @@ public struct RemoveRepositoryRequest: Hashable, Sendable, Codable {
 }
 
 /// The body of ``Endpoints/checkRepository``.
-public struct CheckRepositoryRequest: Hashable, Sendable, Codable {
+public struct CheckRepositoryRequest: Hashable, Described {
     /// The location of the repository.
     public var location: String
     /// If true, read all data instead of the next part.
@@ -113,7 +113,7 @@ public struct CheckRepositoryRequest: Hashable, Sendable, Codable {
 }
 
 /// The body of ``Endpoints/recoverCluster``.
-public struct RecoverClusterRequest: Hashable, Sendable, Codable {
+public struct RecoverClusterRequest: Hashable, Described {
     /// The location of a repository that the cluster knows.
     public var location: String
     /// The name or ID of the lost cluster, if the repository has several.

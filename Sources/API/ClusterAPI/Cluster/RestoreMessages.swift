@@ -2,7 +2,7 @@ import ClusterModel
 import Foundation
 
 /// Backs up one VM outside the schedule of its plans.
-public struct BackUpNowRequest: Hashable, Sendable, Codable {
+public struct BackUpNowRequest: Hashable, Described {
     /// Absent for every plan that includes the VM.
     public var plan: BackupPlanName?
 
@@ -11,7 +11,7 @@ public struct BackUpNowRequest: Hashable, Sendable, Codable {
 }
 
 /// Replaces the disks and hardware of an existing VM with those of a backup.
-public struct InPlaceRestoreRequest: Hashable, Sendable, Codable {
+public struct InPlaceRestoreRequest: Hashable, Described {
     /// A backup ID, or at least 8 characters of it.
     public var id: String
     /// Volume label. Absent for the volume of the VM's first disk.
@@ -24,7 +24,7 @@ public struct InPlaceRestoreRequest: Hashable, Sendable, Codable {
 }
 
 /// Selects files in a backup for a download. The fields are those of ``RestoreFilesRequest``.
-public struct PrepareDownloadRequest: Hashable, Sendable, Codable {
+public struct PrepareDownloadRequest: Hashable, Described {
     public var machine: VMName
     /// Absent for the newest backup.
     public var id: String?
@@ -39,7 +39,7 @@ public struct PrepareDownloadRequest: Hashable, Sendable, Codable {
 }
 
 /// Restored files that a node offers for download.
-public struct PreparedDownload: Hashable, Sendable, Codable {
+public struct PreparedDownload: Hashable, Described {
     public var id: UUID
     /// The VM that the files belong to.
     public var machine: VMName
@@ -56,16 +56,10 @@ public struct PreparedDownload: Hashable, Sendable, Codable {
 }
 
 /// The result of a handler whose response is the content of a local file.
-public struct FileReply: Hashable, Sendable, Codable {
+public struct FileReply: Hashable, Described {
     /// The client receives only the last component.
     public var path: String
 
     /// Creates a reply.
     public init(path: String) { self.path = path }
 }
-
-extension BackUpNowRequest: Described {}
-extension InPlaceRestoreRequest: Described {}
-extension PrepareDownloadRequest: Described {}
-extension PreparedDownload: Described {}
-extension FileReply: Described {}

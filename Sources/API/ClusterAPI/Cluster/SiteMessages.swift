@@ -2,7 +2,7 @@ import ClusterModel
 import Foundation
 
 /// A paired cluster, and the state of the link to it from the node that responds.
-public struct SiteStatus: Hashable, Sendable, Codable {
+public struct SiteStatus: Hashable, Described {
     /// Cluster ID of the peer.
     public var id: UUID
     public var name: SiteName
@@ -32,7 +32,7 @@ public struct SiteStatus: Hashable, Sendable, Codable {
 }
 
 /// A request for a one-time pairing token.
-public struct SiteTokenRequest: Hashable, Sendable, Codable {
+public struct SiteTokenRequest: Hashable, Described {
     /// Volume space that the peer's replicas and their recovery points can use in this cluster.
     public var quotaBytes: UInt64?
     /// Local network or bridge names, by their names at the peer.
@@ -59,7 +59,7 @@ public struct SiteTokenRequest: Hashable, Sendable, Codable {
 }
 
 /// A new pairing token.
-public struct SiteTokenReply: Hashable, Sendable, Codable {
+public struct SiteTokenReply: Hashable, Described {
     /// One-time token for POST /v1/sites at the other site. Keep it secret.
     public var token: Secret
     public var expires: Date
@@ -68,7 +68,7 @@ public struct SiteTokenReply: Hashable, Sendable, Codable {
 }
 
 /// A request to pair with the cluster that has created a token.
-public struct AddSiteRequest: Hashable, Sendable, Codable {
+public struct AddSiteRequest: Hashable, Described {
     /// Local name for the peer.
     public var name: SiteName
     public var token: Secret
@@ -79,7 +79,7 @@ public struct AddSiteRequest: Hashable, Sendable, Codable {
 }
 
 /// The result of removing a pairing.
-public struct SiteRemoval: Hashable, Sendable, Codable {
+public struct SiteRemoval: Hashable, Described {
     /// Why the peer could not be notified. Absent if the peer has also removed the pairing.
     public var peerProblem: String?
 

@@ -2,7 +2,7 @@ import ClusterModel
 import Foundation
 
 /// Selects a volume.
-public struct VolumeRequest: Hashable, Sendable, Codable {
+public struct VolumeRequest: Hashable, Described {
     /// Label or disk ID.
     public var volume: String
     /// Creates a request for a label or disk ID.
@@ -10,7 +10,7 @@ public struct VolumeRequest: Hashable, Sendable, Codable {
 }
 
 /// The body of ``Endpoints/addLocalVolume``.
-public struct AddLocalVolumeRequest: Hashable, Sendable, Codable {
+public struct AddLocalVolumeRequest: Hashable, Described {
     /// Absolute path of a directory, file or block device on the node.
     public var path: String
     public var label: String
@@ -23,7 +23,7 @@ public struct AddLocalVolumeRequest: Hashable, Sendable, Codable {
 }
 
 /// The body of ``Endpoints/addCephVolume``.
-public struct AddCephVolumeRequest: Hashable, Sendable, Codable {
+public struct AddCephVolumeRequest: Hashable, Described {
     public var image: RBDImage
     public var label: String
     /// Size of a new image. Absent for an existing image.
@@ -35,7 +35,7 @@ public struct AddCephVolumeRequest: Hashable, Sendable, Codable {
 }
 
 /// The body of ``Endpoints/updateCephVolume``. Settings that are nil keep their value.
-public struct UpdateCephVolumeRequest: Hashable, Sendable, Codable {
+public struct UpdateCephVolumeRequest: Hashable, Described {
     /// Label or disk ID.
     public var volume: String
     /// Absent to keep the monitors.
@@ -51,7 +51,7 @@ public struct UpdateCephVolumeRequest: Hashable, Sendable, Codable {
 }
 
 /// The body of ``Endpoints/growVolume``.
-public struct GrowVolumeRequest: Hashable, Sendable, Codable {
+public struct GrowVolumeRequest: Hashable, Described {
     /// Label or disk ID.
     public var volume: String
     /// New size of a local file or Ceph image. Absent if the disk has grown already.
@@ -61,7 +61,7 @@ public struct GrowVolumeRequest: Hashable, Sendable, Codable {
 }
 
 /// The body of ``Endpoints/drainVolume``.
-public struct DrainVolumeRequest: Hashable, Sendable, Codable {
+public struct DrainVolumeRequest: Hashable, Described {
     /// Label or disk ID.
     public var volume: String
     /// Label or disk ID. Absent for the volume with the most free space.
@@ -87,7 +87,7 @@ public enum VolumeStep: Hashable, Sendable, Codable {
 }
 
 /// The body of ``Endpoints/performVolumeStep``.
-public struct VolumeStepRequest: Hashable, Sendable, Codable {
+public struct VolumeStepRequest: Hashable, Described {
     /// The work to do.
     public var step: VolumeStep
     /// Configuration log entry that the node must apply first.

@@ -39,7 +39,7 @@ extension Endpoints {
 }
 
 /// The request of ``Endpoints/whatIf``.
-public struct WhatIfRequest: Hashable, Sendable, Codable {
+public struct WhatIfRequest: Hashable, Described {
     /// The nodes that are assumed to lose power at the same time.
     public var nodes: [NodeName]
 

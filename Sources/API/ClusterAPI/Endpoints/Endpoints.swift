@@ -484,14 +484,14 @@ public enum Endpoints {
 }
 
 /// The body of ``Endpoints/stopMachine``.
-public struct StopMachineRequest: Hashable, Sendable, Codable {
+public struct StopMachineRequest: Hashable, Described {
     /// Power off the VM immediately instead of shutting down the guest.
     public var force: Bool
     public init(force: Bool) { self.force = force }
 }
 
 /// The body of ``Endpoints/discardIncoming``.
-public struct DiscardRequest: Hashable, Sendable, Codable {
+public struct DiscardRequest: Hashable, Described {
     /// Reason to record in the destination's log.
     public var reason: String
     public init(reason: String) { self.reason = reason }

@@ -1,7 +1,7 @@
 public import Foundation
 
 /// The body of ``Endpoints/beginUpload``. The same file is the one that is alike in all of it.
-public struct UploadRequest: Hashable, Sendable, Codable {
+public struct UploadRequest: Hashable, Described {
     /// Name of the file on the client.
     public var fileName: String
     public var byteCount: UInt64
@@ -15,7 +15,7 @@ public struct UploadRequest: Hashable, Sendable, Codable {
 }
 
 /// A file on its way to the node that was asked. One that nobody goes on with is removed after a day.
-public struct FileUpload: Hashable, Sendable, Codable {
+public struct FileUpload: Hashable, Described {
     public var id: UUID
     /// Path to pass to POST /v1/images on the same node when the upload is complete. The file is removed when it becomes an image.
     public var path: String
@@ -42,8 +42,6 @@ public struct BinaryContent: Hashable, Sendable, Codable {
     }
 }
 
-extension UploadRequest: Described {}
-extension FileUpload: Described {}
 extension BinaryContent: Described {
     public static var schema: Schema { .text(format: "binary") }
     public static var schemaName: String? { nil }

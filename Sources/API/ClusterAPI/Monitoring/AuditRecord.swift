@@ -2,7 +2,7 @@ import ClusterModel
 public import Foundation
 
 /// A request that changed something, or that read guest data or secrets. It omits the body, which can contain secrets.
-public struct AuditRecord: Hashable, Sendable, Codable {
+public struct AuditRecord: Hashable, Described {
     /// When the node responded.
     public var time: Date
     public var user: String
@@ -25,7 +25,7 @@ public struct AuditRecord: Hashable, Sendable, Codable {
 }
 
 /// A search in the audit log.
-public struct AuditQuery: Hashable, Sendable, Codable {
+public struct AuditQuery: Hashable, Described {
     /// The valid values of ``limit``.
     public static let limits = 1...5_000
 
@@ -39,7 +39,7 @@ public struct AuditQuery: Hashable, Sendable, Codable {
 }
 
 /// The result of an ``AuditQuery``.
-public struct AuditReport: Hashable, Sendable, Codable {
+public struct AuditReport: Hashable, Described {
     /// Newest first.
     public var records: [AuditRecord]
     /// Why records can be missing.
@@ -48,7 +48,3 @@ public struct AuditReport: Hashable, Sendable, Codable {
     /// Creates a result.
     public init(records: [AuditRecord], warnings: [String]) { (self.records, self.warnings) = (records, warnings) }
 }
-
-extension AuditRecord: Described {}
-extension AuditQuery: Described {}
-extension AuditReport: Described {}

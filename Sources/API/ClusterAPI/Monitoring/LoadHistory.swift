@@ -1,7 +1,7 @@
 public import Foundation
 
 /// How busy or full something was, from one step of time to the next.
-public struct LoadHistory: Hashable, Sendable, Codable {
+public struct LoadHistory: Hashable, Described {
     public enum Figure: String, Hashable, Sendable, Codable, CaseIterable {
         /// 0 to 1, as ``NodeLoad/cpu`` and ``MachineLoad/cpu``.
         case cpu
@@ -37,7 +37,7 @@ public struct LoadHistory: Hashable, Sendable, Codable {
 }
 
 /// Something that is full within a year if it goes on growing as in the last months.
-public struct CapacityWarning: Hashable, Sendable, Codable {
+public struct CapacityWarning: Hashable, Described {
     /// Volume label. Absent if the warning is about the memory that the hosts can commit to VMs.
     public var volume: String?
     /// Estimated time when it is full, based on the growth of recent months.
@@ -52,5 +52,3 @@ extension LoadHistory.Figure: Described { public static var schemaName: String? 
 extension LoadHistory.Curve: Described {
     public static var schemaName: String? { "LoadCurve" }
 }
-extension LoadHistory: Described {}
-extension CapacityWarning: Described {}

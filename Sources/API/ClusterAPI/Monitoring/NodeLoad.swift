@@ -1,7 +1,7 @@
 import ClusterModel
 
 /// How busy a node was in the last two seconds, and each machine that it runs.
-public struct NodeLoad: Hashable, Sendable, Codable {
+public struct NodeLoad: Hashable, Described {
     public var node: NodeName
     /// CPU utilization of the node, from 0 to 1.
     public var cpu: Double
@@ -26,7 +26,7 @@ public struct NodeLoad: Hashable, Sendable, Codable {
 }
 
 /// How busy a machine was in the last two seconds.
-public struct MachineLoad: Hashable, Sendable, Codable {
+public struct MachineLoad: Hashable, Described {
     public var name: VMName
     /// Utilization of the vCPUs, from 0 to 1.
     public var cpu: Double

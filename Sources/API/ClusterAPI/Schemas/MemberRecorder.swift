@@ -46,28 +46,14 @@ struct MemberRecorder: Decoder {
             }
             return schema
         }
-        private func value<Value: Decodable>(_ type: Value.Type, _ key: Key) throws -> Value {
-            try APICoding.decoder.decode(type, from: JSONEncoder().encode(note(key, type, isOptional: false).example))
-        }
 
         func contains(_ key: Key) -> Bool { true }
         func decodeNil(forKey key: Key) throws -> Bool { false }
-        func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value { try value(type, key) }
-        func decode(_ type: Bool.Type, forKey key: Key) throws -> Bool { try value(type, key) }
-        func decode(_ type: String.Type, forKey key: Key) throws -> String { try value(type, key) }
-        func decode(_ type: Double.Type, forKey key: Key) throws -> Double { try value(type, key) }
-        func decode(_ type: Float.Type, forKey key: Key) throws -> Float { try value(type, key) }
-        func decode(_ type: Int.Type, forKey key: Key) throws -> Int { try value(type, key) }
-        func decode(_ type: Int8.Type, forKey key: Key) throws -> Int8 { try value(type, key) }
-        func decode(_ type: Int16.Type, forKey key: Key) throws -> Int16 { try value(type, key) }
-        func decode(_ type: Int32.Type, forKey key: Key) throws -> Int32 { try value(type, key) }
-        func decode(_ type: Int64.Type, forKey key: Key) throws -> Int64 { try value(type, key) }
-        func decode(_ type: UInt.Type, forKey key: Key) throws -> UInt { try value(type, key) }
-        func decode(_ type: UInt8.Type, forKey key: Key) throws -> UInt8 { try value(type, key) }
-        func decode(_ type: UInt16.Type, forKey key: Key) throws -> UInt16 { try value(type, key) }
-        func decode(_ type: UInt32.Type, forKey key: Key) throws -> UInt32 { try value(type, key) }
-        func decode(_ type: UInt64.Type, forKey key: Key) throws -> UInt64 { try value(type, key) }
+        func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value {
+            try APICoding.decoder.decode(type, from: JSONEncoder().encode(note(key, type, isOptional: false).example))
+        }
 
+        // Each overload is needed: its default implementation calls `decode`, which records a required field.
         private func nothing<Value>(_ type: Value.Type, _ key: Key) throws -> Value? {
             _ = try note(key, type, isOptional: true)
             return nil

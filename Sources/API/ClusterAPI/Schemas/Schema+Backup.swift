@@ -11,4 +11,3 @@ extension ClusterBackupFile: Described {
         ])
     }
 }
-extension RestoreClusterRequest: Described {}

@@ -12,18 +12,14 @@ extension NodeShortage: Described {
         ["machines": "Names of the VMs, at most \(longestList).", "count": .init(.integer(minimum: 1))]
     }
 }
-extension ClusterStatusReport: Described {}
-extension SetQuorumRequest: Described {}
 extension SetMemoryRequest: Described {
     public static var notes: [String: Note] {
         ["percent": "Percentage of each host's memory, \(MemoryPromise.allowed.lowerBound) to \(MemoryPromise.allowed.upperBound)."]
     }
 }
-extension SetWitnessRequest: Described {}
 extension NoteEventRequest: Described {
     public static var notes: [String: Note] { ["sentence": "One line of text, at most \(maximumByteCount) bytes."] }
 }
-extension ForceQuorumRequest: Described {}
 extension ClusterEvent.Kind: Described {}
 extension ClusterEvent.Severity: Described {}
 extension ClusterEvent: Described {

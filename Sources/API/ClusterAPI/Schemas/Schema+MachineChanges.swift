@@ -1,16 +1,5 @@
 import ClusterModel
 
-extension ChangeMachineRequest: Described {}
-extension MoveDisksRequest: Described {}
-extension BackupRequest: Described {}
-extension MachineBackup: Described {}
-extension SnapshotRequest: Described {}
-extension SnapshotEstimate: Described {}
-extension MachineSnapshot: Described {}
-extension DeletedMachineStatus: Described {}
-extension RestoreMachineRequest: Described {}
-extension AddImageRequest: Described {}
-extension ImageStatus: Described {}
 extension LibraryImage: Described { public static var notes: [String: Note] { ["addedAt": .init(.integer(minimum: nil))] } }
 
 extension RoomOrder: Described {
@@ -37,5 +26,3 @@ extension RoomOrder: Described {
         ])
     }
 }
-
-extension RoomGrant: Described {}

@@ -60,6 +60,3 @@ extension MachinePolicy: Described {
 extension OriginalDisk: Described {
     public static var notes: [String: Note] { ["checksum": .init(.text(pattern: "^(sha1|sha256|sha384|sha512):[0-9a-f]+$"))] }
 }
-
-extension CreateMachineRequest: Described {}
-extension StopMachineRequest: Described {}

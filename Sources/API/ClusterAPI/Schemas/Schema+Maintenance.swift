@@ -1,7 +1,5 @@
 import ClusterModel
 
-extension UpdateClusterRequest: Described {}
-extension ClusterUpdateStatus: Described {}
 extension HostUpdate.Phase: Described {}
 extension HostUpdate: Described {}
 extension UpgradeOutlook: Described {}

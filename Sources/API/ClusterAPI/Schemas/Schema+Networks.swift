@@ -4,6 +4,3 @@ extension NetworkName: Described { public static var schema: Schema { .operatorN
 extension VLANRange: Described { public static var schema: Schema { .text() } }
 extension ClusterNetwork: Described {}
 extension NetworkReach: Described {}
-extension NetworkStatus: Described {}
-extension HostNetworkRequest: Described {}
-extension HostNetworkReport: Described {}

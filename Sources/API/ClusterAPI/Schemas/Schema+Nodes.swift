@@ -33,6 +33,3 @@ extension DiskContent: Described {
 }
 
 extension SharedDiskStatus: Described {}
-extension InitializeDiskRequest: Described {}
-extension APIError: Described {}
-extension APIError.Code: Described {}

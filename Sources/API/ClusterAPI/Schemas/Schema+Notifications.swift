@@ -12,6 +12,3 @@ extension NotificationReceiver: Described {
         ]
     }
 }
-extension ReceiverStatus: Described {}
-extension SetReceiverRequest: Described {}
-extension ReceiverAnswer: Described {}

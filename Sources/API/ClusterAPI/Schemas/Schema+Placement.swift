@@ -6,7 +6,6 @@ extension MachinePolicy.Readiness: Described {
 extension ReadinessStatus.State: Described {}
 extension ReadinessStatus: Described {}
 extension BestNode: Described {}
-extension WhatIfRequest: Described {}
 extension FailureForecast: Described {}
 extension VMForecast.Outcome: Described {}
 extension VMForecast.Cause: Described {}

@@ -3,7 +3,6 @@ import ClusterModel
 extension SiteName: Described { public static var schema: Schema { .operatorName } }
 extension ReplicationRole: Described {}
 extension ReplicationHealth: Described {}
-extension ReplicationRuleStatus: Described {}
 extension VMSelection: Described {}
 extension ReplicationSettings: Described {}
 extension ReplicationOptions: Described {}
@@ -13,6 +12,3 @@ extension UncommittedFailover: Described {}
 extension RelocatedVM: Described {}
 extension ReplicationSummary: Described {}
 extension ReplicaStatus: Described {}
-extension AddReplicasRequest: Described {}
-extension RemoveReplicasRequest: Described {}
-extension ReplicaSyncResult: Described {}

@@ -4,16 +4,4 @@ extension UserName: Described { public static var schema: Schema { .text(pattern
 extension TokenLabel: Described { public static var schema: Schema { .operatorName } }
 extension UserRole: Described {}
 extension UserStatus.Token: Described { public static var schemaName: String? { "UserToken" } }
-extension UserStatus: Described {}
-extension UserRequest: Described {}
-extension SecondFactorRequest: Described {}
-extension RecoveryWords: Described {}
-extension OwnSecondFactorRequest: Described {}
 extension AccessTokenRequest: Described { public static var notes: [String: Note] { ["lifetimeDays": .init(.integer(minimum: 1))] } }
-extension AccessTokenReply: Described {}
-extension SignInRequest: Described {}
-extension ConsoleSession: Described {}
-extension ConsoleDoor: Described {}
-extension SessionPass: Described {}
-extension ContinueSessionRequest: Described {}
-extension ChangePasswordRequest: Described {}

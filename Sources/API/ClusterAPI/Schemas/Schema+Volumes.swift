@@ -1,16 +1,9 @@
 import ClusterModel
 
 extension VolumeState: Described {}
-extension VolumeRequest: Described {}
 extension BackendSummary.Kind: Described {}
 extension BackendSummary: Described {}
 extension RBDImage: Described {}
-extension AddLocalVolumeRequest: Described {}
-extension AddCephVolumeRequest: Described {}
-extension UpdateCephVolumeRequest: Described {}
-extension GrowVolumeRequest: Described {}
-extension DrainVolumeRequest: Described {}
-extension VolumeStepRequest: Described {}
 extension VolumeStep: Described {
     public static var schema: Schema {
         let disk = Schema.property("disk", DiskID.self)

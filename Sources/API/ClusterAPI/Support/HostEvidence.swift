@@ -1,7 +1,7 @@
 public import ClusterModel
 
 /// Logs and settings of a host, without secrets.
-public struct HostEvidence: Hashable, Sendable, Codable {
+public struct HostEvidence: Hashable, Described {
     public struct Part: Hashable, Sendable, Codable {
         /// File name of this part.
         public var name: String
@@ -43,4 +43,3 @@ public struct HostEvidence: Hashable, Sendable, Codable {
 extension HostEvidence.Part: Described {
     public static var schemaName: String? { "EvidencePart" }
 }
-extension HostEvidence: Described {}

@@ -63,7 +63,7 @@ public struct SignedInUser: Hashable, Sendable {
 }
 
 /// The console of a node.
-public struct ConsoleDoor: Hashable, Sendable, Codable {
+public struct ConsoleDoor: Hashable, Described {
     public var node: NodeName
     public var url: String
     public init(node: NodeName, url: String) {
@@ -73,7 +73,7 @@ public struct ConsoleDoor: Hashable, Sendable, Codable {
 }
 
 /// What a browser sends to begin a session.
-public struct SignInRequest: Hashable, Sendable, Codable {
+public struct SignInRequest: Hashable, Described {
     /// User name. It is not case-sensitive.
     public var user: String
     public var password: Secret
@@ -87,7 +87,7 @@ public struct SignInRequest: Hashable, Sendable, Codable {
 }
 
 /// With which a browser goes on at another node, once and within an hour, without a password.
-public struct SessionPass: Hashable, Sendable, Codable {
+public struct SessionPass: Hashable, Described {
     /// Node that accepts the pass.
     public var node: NodeName
     /// Valid once on that node, for one hour.
@@ -99,13 +99,13 @@ public struct SessionPass: Hashable, Sendable, Codable {
 }
 
 /// What a browser sends to another node, to go on there.
-public struct ContinueSessionRequest: Hashable, Sendable, Codable {
+public struct ContinueSessionRequest: Hashable, Described {
     public var pass: Secret
     public init(pass: Secret) { self.pass = pass }
 }
 
 /// Changes the password of whoever has signed in.
-public struct ChangePasswordRequest: Hashable, Sendable, Codable {
+public struct ChangePasswordRequest: Hashable, Described {
     /// Current password.
     public var password: Secret
     /// New password, 8 to 256 characters.
@@ -117,7 +117,7 @@ public struct ChangePasswordRequest: Hashable, Sendable, Codable {
 }
 
 /// Gives whoever has signed in a second factor, or another one.
-public struct OwnSecondFactorRequest: Hashable, Sendable, Codable {
+public struct OwnSecondFactorRequest: Hashable, Described {
     /// Current password.
     public var password: Secret
     /// A code for the current TOTP key, or a recovery code. Absent if two-factor authentication is not set up yet.
@@ -135,7 +135,7 @@ public struct OwnSecondFactorRequest: Hashable, Sendable, Codable {
 }
 
 /// A browser's session at this node.
-public struct ConsoleSession: Hashable, Sendable, Codable {
+public struct ConsoleSession: Hashable, Described {
     public var user: UserName
     public var role: UserRole
     /// Absent on a standalone node.

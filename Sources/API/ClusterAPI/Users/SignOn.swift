@@ -1,7 +1,7 @@
 import ClusterModel
 
 /// Whose people sign in at the console, as administrators see it.
-public struct SignOnReport: Hashable, Sendable, Codable {
+public struct SignOnReport: Hashable, Described {
     /// The provider, without its secret. Absent if single sign-on is disabled.
     public var provider: SignOnProvider?
     public init(provider: SignOnProvider?) {
@@ -10,7 +10,7 @@ public struct SignOnReport: Hashable, Sendable, Codable {
     }
 }
 
-public struct SignOnRequest: Hashable, Sendable, Codable {
+public struct SignOnRequest: Hashable, Described {
     /// Absent to disable single sign-on.
     public var provider: SignOnProvider?
     public init(provider: SignOnProvider?) { self.provider = provider }
@@ -32,7 +32,7 @@ public struct SignOnBeginning: Hashable, Sendable {
 }
 
 /// How one can sign in besides a password.
-public struct SignInWays: Hashable, Sendable, Codable {
+public struct SignInWays: Hashable, Described {
     /// GET /v1/session/provider redirects to this provider.
     public var provider: String?
     public init(provider: String?) { self.provider = provider }
@@ -42,6 +42,3 @@ extension SignOnProvider.Group: Described {
     public static var schemaName: String? { "SignOnGroup" }
 }
 extension SignOnProvider: Described {}
-extension SignOnReport: Described {}
-extension SignOnRequest: Described {}
-extension SignInWays: Described {}

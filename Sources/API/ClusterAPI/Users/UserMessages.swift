@@ -2,7 +2,7 @@ import ClusterModel
 public import Foundation
 
 /// What is told of a user.
-public struct UserStatus: Hashable, Sendable, Codable {
+public struct UserStatus: Hashable, Described {
     public var name: UserName
     public var role: UserRole
     /// Whether PAM on the node that handles the sign-in checks the password.
@@ -46,7 +46,7 @@ public struct UserStatus: Hashable, Sendable, Codable {
 }
 
 /// What is to be different; what is absent stays.
-public struct UserRequest: Hashable, Sendable, Codable {
+public struct UserRequest: Hashable, Described {
     /// In characters. Longer ones are no safer, and cost every sign-in.
     public static let passwordLengths = 8...256
 
@@ -73,7 +73,7 @@ public struct UserRequest: Hashable, Sendable, Codable {
 }
 
 /// What an app and the cluster are to share, and a code that proves that the app has it.
-public struct SecondFactorRequest: Hashable, Sendable, Codable {
+public struct SecondFactorRequest: Hashable, Described {
     /// TOTP key (RFC 6238), in Base32.
     public var key: Secret
     /// Current TOTP code for the key.
@@ -91,7 +91,7 @@ public struct SecondFactorRequest: Hashable, Sendable, Codable {
 }
 
 /// Told this once: each replaces a code, once.
-public struct RecoveryWords: Hashable, Sendable, Codable {
+public struct RecoveryWords: Hashable, Described {
     /// One-time recovery codes. Each replaces a TOTP code once. They are returned only in this response.
     public var words: [String]
     public init(words: [String]) { self.words = words }
@@ -111,7 +111,7 @@ public struct AccessTokenRequest: Hashable, Sendable, Codable {
     }
 }
 
-public struct AccessTokenReply: Hashable, Sendable, Codable {
+public struct AccessTokenReply: Hashable, Described {
     /// API token for the Authorization: Bearer header on the web console port. It is returned only in this response.
     public var token: Secret
     /// CA certificate for verifying the nodes, in PEM format.

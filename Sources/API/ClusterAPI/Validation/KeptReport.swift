@@ -28,7 +28,7 @@ public struct KeptReport: Hashable, Sendable, Codable, Identifiable {
 }
 
 /// A member says that it keeps a report that others may lack.
-public struct ReportNotice: Hashable, Sendable, Codable {
+public struct ReportNotice: Hashable, Described {
     /// Node that stores a report that other nodes might not have.
     public var node: NodeName
     public init(node: NodeName) { self.node = node }

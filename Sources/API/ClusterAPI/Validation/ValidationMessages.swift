@@ -3,7 +3,7 @@ import Foundation
 import Validation
 
 /// What the wizard must know before it asks.
-public struct ValidationOffer: Hashable, Sendable, Codable {
+public struct ValidationOffer: Hashable, Described {
     /// Node that runs the validation.
     public var node: NodeName
     /// Members of the cluster, or only this node.
@@ -27,7 +27,7 @@ public struct ValidationOffer: Hashable, Sendable, Codable {
     }
 }
 
-public struct StartValidationRequest: Hashable, Sendable, Codable {
+public struct StartValidationRequest: Hashable, Described {
     /// Nodes to validate. Empty for all members or, without a cluster, for this node and the nodes of the tokens.
     public var nodes: [NodeName]
     /// One join token for each standalone node, except the node that handles the request. On a member, these nodes are tested together with
