@@ -118,16 +118,6 @@ extension MembershipService: JoiningHost {
     }
 }
 
-extension MembershipService {
-    public func prepareJoin(_ request: JoinPreparation) async throws(APIError) -> JoinOffer { try await joinHandler.prepareJoin(request) }
-    public func deliverMembership(_ request: MembershipDelivery) async throws(APIError) { try await joinHandler.deliverMembership(request) }
-    public func activateMembership(_ request: JoinOrder) async throws(APIError) { try await joinHandler.activateMembership(request) }
-    public func joinState(_ request: JoinOrder) async throws(APIError) -> JoinState { try await joinHandler.joinState(request) }
-    public func abortJoin(_ request: JoinOrder) async throws(APIError) { try await joinHandler.abortJoin(request) }
-
-    private var joinHandler: JoinHandler { get throws(APIError) { try context.joinHandler } }
-}
-
 /// Which Corosync is installed.
 enum CorosyncVersion {
     /// - Returns: For instance `3.1.7`; nil when there is none.

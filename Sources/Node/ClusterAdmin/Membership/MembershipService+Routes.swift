@@ -41,10 +41,10 @@ extension MembershipService {
         Route(Endpoints.fenceAgent) { try await $0.fenceAgent($1.text("agent")) },
         Route(Endpoints.askFenceDevice) { try await $0.askFenceDevice(of: $1.name()) },
         Route(Endpoints.grantPeerLease) { try await $0.context.engine.grantLease($1.body) },
-        Route(Endpoints.prepareJoin) { try await $0.prepareJoin($1.body) },
-        Route(Endpoints.deliverMembership) { try await $0.deliverMembership($1.body) },
-        Route(Endpoints.activateMembership) { try await $0.activateMembership($1.body) },
-        Route(Endpoints.joinState) { try await $0.joinState($1.body) },
-        Route(Endpoints.abortJoin) { try await $0.abortJoin($1.body) },
+        Route(Endpoints.prepareJoin) { try await $0.context.joinHandler.prepareJoin($1.body) },
+        Route(Endpoints.deliverMembership) { try await $0.context.joinHandler.deliverMembership($1.body) },
+        Route(Endpoints.activateMembership) { try await $0.context.joinHandler.activateMembership($1.body) },
+        Route(Endpoints.joinState) { try await $0.context.joinHandler.joinState($1.body) },
+        Route(Endpoints.abortJoin) { try await $0.context.joinHandler.abortJoin($1.body) },
     ]
 }

@@ -165,13 +165,8 @@ struct RemoteCandidate: JoinCandidate {
     ) async throws(APIError) -> Reply {
         let client = try NodeClient(
             address: token.address, port: Int(token.port), node: node, identity: identity, connectTimeout: .seconds(3))
-        do throws(APIError) {
-            let reply = try await call(client)
-            await client.close()
-            return reply
-        } catch {
-            await client.close()
-            throw error
-        }
+        let reply = await Result { () async throws(APIError) in try await call(client) }
+        await client.close()
+        return try reply.get()
     }
 }
