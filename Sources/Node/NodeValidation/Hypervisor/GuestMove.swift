@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import Foundation
 import MigrationRules
 import NodeContext
@@ -56,14 +57,9 @@ enum GuestMove {
         }
         let target = try await self.target(question, context)
         let peer = GuestPeer(target, run: context.run, patience: ProbePatience.answer)
-        do {
-            let evidence = try await move(question, guest, peer, context)
-            await peer.close()
-            return evidence
-        } catch {
-            await peer.close()
-            throw error
-        }
+        let evidence = await Result(of: { try await move(question, guest, peer, context) })
+        await peer.close()
+        return try evidence.get()
     }
 
     private static func target(_ question: GuestMoveQuestion, _ context: ProbeContext) async throws -> ValidationTarget {

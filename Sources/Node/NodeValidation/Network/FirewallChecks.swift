@@ -151,13 +151,9 @@ extension NodePair.Way {
     fileprivate func ports(_ link: EchoEvidence?) async throws -> PortsEvidence {
         var ports: [PortsEvidence.Port] = []
         // Beside a Corosync that runs its ports are taken, and that the nodes are in one ring proves that they are open.
-        if let link, link.port == corosyncPort {
-            ports.append(.init(.udp, link.port, Self.fate(link.sending, received: link.received ?? 0), problem: link.sending.problem))
-        }
+        if let link, link.port == corosyncPort { ports.append(Self.port(.udp, link)) }
         switch role.role {
-        case "cluster":
-            let sending = try await connect(to: 7_060)
-            ports.append(.init(.tcp, 7_060, Self.fate(sending, received: 0), problem: sending.problem))
+        case "cluster": ports.append(Self.port(.tcp, try await send(.tcp, count: 1, to: 7_060)))
         case "migration":
             // A running cluster occupies the port, and reports the state of that link itself.
             if context.subject.cluster == nil, let result = try await probe(udpPort: CorosyncConfiguration.fallbackPort) {
@@ -172,27 +168,18 @@ extension NodePair.Way {
 
     /// - Returns: nil if another program uses the port.
     private func probe(udpPort port: Int) async throws -> PortsEvidence.Port? {
-        let echo = try await datagrams(3, ports: [port, 0])
-        guard echo.port == port else { return nil }
-        return .init(.udp, port, Self.fate(echo.sending, received: echo.received ?? 0), problem: echo.sending.problem)
+        let echo = try await echo(.udp, count: 3, ports: [port, 0])
+        return echo.port == port ? Self.port(.udp, echo) : nil
     }
 
-    private static func fate(_ sending: EchoSendQuestion.Evidence, received: Int) -> PortsEvidence.Fate {
-        received > 0 || !sending.answers.isEmpty ? .arrived : .lost
+    private static func port(_ transport: EchoTransport, _ echo: EchoEvidence, isSample: Bool = false) -> PortsEvidence.Port {
+        let hasArrived = (echo.received ?? 0) > 0 || !echo.sending.answers.isEmpty
+        return .init(transport, echo.port, hasArrived ? .arrived : .lost, isSample: isSample, problem: echo.sending.problem)
     }
 
     /// - Returns: nil when all of them are taken by something else, so that nothing can be said of them.
     private func sample(_ candidates: [Int]) async throws -> PortsEvidence.Port? {
-        let listener = try await context.ask(
-            EchoListenQuestion(transport: .tcp, address: target.address, ports: candidates + [0]), of: to.node)
-        let sending = try await connect(to: listener.port)
-        let tally = try await context.ask(EchoTallyQuestion(listener: listener.listener), of: to.node)
-        guard candidates.contains(listener.port) else { return nil }
-        return .init(.tcp, listener.port, Self.fate(sending, received: tally.received), isSample: true, problem: sending.problem)
-    }
-
-    private func connect(to port: Int) async throws -> EchoSendQuestion.Evidence {
-        try await context.ask(
-            EchoSendQuestion(transport: .tcp, from: role.address, to: target.address, port: port, count: 1), of: from.node)
+        let echo = try await echo(.tcp, count: 1, ports: candidates + [0])
+        return candidates.contains(echo.port) ? Self.port(.tcp, echo, isSample: true) : nil
     }
 }

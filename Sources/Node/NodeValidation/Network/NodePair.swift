@@ -32,24 +32,32 @@ struct NodePair: Sendable {
         /// That of Corosync's link on this network. Beside a Corosync that runs it is taken; nil then.
         var corosyncPort: Int? { context.subject.cluster == nil ? (role.role == "cluster2" ? 5_406 : 5_405) : nil }
 
-        func datagrams(_ count: Int, ports: [Int] = [0], payloadBytes: Int = 64, isWhole: Bool = false) async throws -> EchoEvidence {
-            let listener = try await context.ask(EchoListenQuestion(transport: .udp, address: target.address, ports: ports), of: to.node)
-            let sending = try await context.ask(
-                EchoSendQuestion(
-                    transport: .udp, from: role.address, to: target.address, port: listener.port, count: count, payloadBytes: payloadBytes,
-                    isWhole: isWhole),
-                of: from.node)
-            let tally = try await context.ask(EchoTallyQuestion(listener: listener.listener), of: to.node)
-            return EchoEvidence(
-                from: from.node, to: to.node, network: network, port: listener.port, sending: sending, received: tally.received)
+        /// Opens the first free one of the ports on the receiver, and sends packets or opens connections to it.
+        func echo(
+            _ transport: EchoTransport, count: Int, ports: [Int] = [0], payloadBytes: Int = 64, isWhole: Bool = false
+        ) async throws -> EchoEvidence {
+            let listener = try await context.ask(
+                EchoListenQuestion(transport: transport, address: target.address, ports: ports), of: to.node)
+            var evidence = try await send(transport, count: count, to: listener.port, payloadBytes: payloadBytes, isWhole: isWhole)
+            evidence.received = try await context.ask(EchoTallyQuestion(listener: listener.listener), of: to.node).received
+            return evidence
+        }
+
+        /// Sends packets or opens connections to a port that is already open.
+        func send(
+            _ transport: EchoTransport, count: Int, to port: Int, payloadBytes: Int = 64, isWhole: Bool = false
+        ) async throws -> EchoEvidence {
+            let question = EchoSendQuestion(
+                transport: transport, from: role.address, to: target.address, port: port, count: count, payloadBytes: payloadBytes,
+                isWhole: isWhole)
+            let sending = try await context.ask(question, of: from.node)
+            return EchoEvidence(from: from.node, to: to.node, network: network, port: port, sending: sending, received: nil)
         }
     }
 
     /// Every direction on every network that both nodes have an address on, one after the other.
     func both<Value: Sendable>(_ roles: [String], _ work: (Way) async throws -> Value) async throws -> [Value] {
-        var values: [Value] = []
-        for way in try ways(roles) { values.append(try await work(way)) }
-        return values
+        try await ways(roles).asyncMap(work)
     }
 
     func ways(_ roles: [String]) throws -> [Way] {
@@ -70,7 +78,7 @@ struct NodePair: Sendable {
     func corosyncLinks() async throws -> [(way: Way, echo: EchoEvidence)] {
         try await context.shared.once("corosync \(one) \(other)") {
             try await both(["cluster", "cluster2"]) { way in
-                (way, try await way.datagrams(20, ports: [way.corosyncPort, 0].compactMap(\.self)))
+                (way, try await way.echo(.udp, count: 20, ports: [way.corosyncPort, 0].compactMap(\.self)))
             }
         }
     }

@@ -184,7 +184,7 @@ extension NodePair {
 
     /// The packets by which loss, latency and jitter are judged: sent once, judged three times.
     fileprivate func burst() async throws -> [EchoEvidence] {
-        try await context.shared.once("burst \(one) \(other)") { try await both(Self.networks) { try await $0.datagrams(200) } }
+        try await context.shared.once("burst \(one) \(other)") { try await both(Self.networks) { try await $0.echo(.udp, count: 200) } }
     }
 
     /// Packets as large as the sender's adapter claims to take.
@@ -198,7 +198,7 @@ extension NodePair {
             let size = min(max(mtu, 576), 9_216)
             let receiver = way.target.adapter ?? "the adapter"
             return .init(
-                try await way.datagrams(3, payloadBytes: size - headers, isWhole: true), mtu: size, receiver: receiver,
+                try await way.echo(.udp, count: 3, payloadBytes: size - headers, isWhole: true), mtu: size, receiver: receiver,
                 receiverMTU: way.to.network.adapters.first { $0.name == receiver }?.mtu)
         }
     }
@@ -207,18 +207,6 @@ extension NodePair {
 extension NodePair.Way {
     /// The API's own port on the cluster network; on the migration network one of those that receive memory.
     fileprivate func connections() async throws -> EchoEvidence {
-        guard role.role == "migration" else {
-            let port = 7_060
-            let sending = try await context.ask(
-                EchoSendQuestion(transport: .tcp, from: role.address, to: target.address, port: port, count: 3), of: from.node
-            )
-            return EchoEvidence(from: from.node, to: to.node, network: network, port: port, sending: sending, received: nil)
-        }
-        let listener = try await context.ask(
-            EchoListenQuestion(transport: .tcp, address: target.address, ports: Array(49_152...49_215)), of: to.node)
-        let sending = try await context.ask(
-            EchoSendQuestion(transport: .tcp, from: role.address, to: target.address, port: listener.port, count: 3), of: from.node)
-        let tally = try await context.ask(EchoTallyQuestion(listener: listener.listener), of: to.node)
-        return EchoEvidence(from: from.node, to: to.node, network: network, port: listener.port, sending: sending, received: tally.received)
+        try await role.role == "migration" ? echo(.tcp, count: 3, ports: Array(49_152...49_215)) : send(.tcp, count: 3, to: 7_060)
     }
 }

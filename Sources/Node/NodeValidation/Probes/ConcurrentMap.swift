@@ -1,4 +1,11 @@
 extension Array where Element: Sendable {
+    /// Transforms the elements one after the other.
+    func asyncMap<Value>(_ transform: (Element) async throws -> Value) async throws -> [Value] {
+        var values: [Value] = []
+        for element in self { values.append(try await transform(element)) }
+        return values
+    }
+
     /// Does the same with all elements side by side.
     ///
     /// - Parameter most: How many at a time.

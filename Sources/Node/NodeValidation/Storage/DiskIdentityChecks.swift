@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import NodeStorage
 import SCSI
 import SharedDisks
@@ -127,14 +128,9 @@ struct DiskNamesQuestion: ProbeQuestion {
         guard context.storage.hasWay else { return .init(first: [], again: []) }
         let first = try await Self.names(over: try await context.storage.transport())
         let session = try await context.storage.session(within: ProbePatience.command)
-        do {
-            let again = try await Self.names(over: session)
-            await session.close()
-            return .init(first: first, again: again)
-        } catch {
-            await session.close()
-            throw error
-        }
+        let again = await Result(of: { try await Self.names(over: session) })
+        await session.close()
+        return .init(first: first, again: try again.get())
     }
 
     private static func names(over transport: any SCSITransport) async throws -> [DiskName] {

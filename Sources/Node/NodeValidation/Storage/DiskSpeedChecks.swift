@@ -125,9 +125,7 @@ enum DiskSpeedTests: TestFamily {
 extension StepContext {
     /// One node after the other: side by side they would measure each other.
     fileprivate func inTurn<Question: ProbeQuestion>(_ question: Question) async throws -> [(node: NodeName, evidence: Question.Evidence)] {
-        var answers: [(node: NodeName, evidence: Question.Evidence)] = []
-        for node in answering { answers.append((node, try await ask(question, of: node))) }
-        return answers
+        try await answering.asyncMap { ($0, try await ask(question, of: $0)) }
     }
 
     /// A part of what a step may take, so that many nodes get their turns too.

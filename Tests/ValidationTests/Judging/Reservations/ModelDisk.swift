@@ -46,7 +46,7 @@ struct ModelDisk {
         func answer(_ isDone: Bool) -> ReservationAnswer {
             isDone
                 ? ReservationAnswer(milliseconds: milliseconds)
-                : ReservationAnswer(.conflict, "It was refused.", milliseconds: milliseconds)
+                : ReservationAnswer(result: .conflict, words: "It was refused.", milliseconds: milliseconds)
         }
         if fault == .fails, case .reserve = act { return ReservationAnswer(.failed, "There was no answer within 4.0 seconds.") }
         switch act {

@@ -83,7 +83,7 @@ struct ReservationJudgeTests {
         change(&watching)
         return DefenceTests.judge(
             DefenceEvidence(
-                owner: one, holding: ReservationAnswer(holding, "It was lost.", rounds: rounds, longestPause: pause),
+                owner: one, holding: ReservationAnswer(result: holding, words: "It was lost.", rounds: rounds, longestPause: pause),
                 challengers: [.init(two, ReservationAnswer(watching: watching)), .init(three, ReservationAnswer(watching: watching))]),
             on: disk, .init(lease: 2_000, silence: 4_000))
     }
@@ -165,7 +165,7 @@ struct ReservationJudgeTests {
     // MARK: Fenced writes
 
     static func fencedWrites(
-        writing: ReservationAnswer = ReservationAnswer(.preempted, writing: .init(acknowledged: 300)),
+        writing: ReservationAnswer = ReservationAnswer(result: .preempted, writing: .init(acknowledged: 300)),
         landing: ReservationAnswer = ReservationAnswer(barrier: .reset, landing: .init(sawWrites: true, readings: 30, changes: []))
     ) -> TestOutcome {
         FencedWriteTests.judge([FencedWritesEvidence(writer: one, fencer: two, writing: writing, landing: landing)], on: disk)
@@ -178,7 +178,9 @@ struct ReservationJudgeTests {
         #expect(
             late.findings[0].reason == "2 writes from n1 reached the disk after n2 had fenced it. The last arrived 640 ms after fencing.")
         #expect(late.headline == "fencing does not stop writes from n1 to disk t10.X")
-        for writing in [ReservationAnswer(.done, writing: .init(acknowledged: 9)), ReservationAnswer(.failed, "The session is dead.")] {
+        for writing in [
+            ReservationAnswer(result: .done, writing: .init(acknowledged: 9)), ReservationAnswer(.failed, "The session is dead."),
+        ] {
             #expect(Self.fencedWrites(writing: writing).findings.map(\.verdict) == [.failure])
         }
         for landing in [Self.lost, Self.conflict, ReservationAnswer()] {

@@ -1,6 +1,7 @@
 import Ceph
 import ClusterModel
 import EmulatedDisks
+import Executors
 import SCSI
 import SharedDisks
 import Synchronization
@@ -34,16 +35,13 @@ final class CephFenceTrial: Sendable {
 
     private func withClient(_ body: (SharedDisk) async throws -> Outcome) async throws -> Outcome {
         let session = try await EmulatedSession.open(name: image.name) { [image, id] in try RBDBackend(image: image, id: id) }
-        do {
+        let outcome = await Result(of: {
             var disk = try await SharedDisk.attach(.zero, of: session, within: ProbePatience.command)
             disk.commandLimit = ProbePatience.command
-            let outcome = try await body(disk)
-            await session.close()
-            return outcome
-        } catch {
-            await session.close()
-            throw error
-        }
+            return try await body(disk)
+        })
+        await session.close()
+        return try outcome.get()
     }
 
     private func fence(_ victim: SharedDisk, from successor: SharedDisk) async throws -> Outcome {

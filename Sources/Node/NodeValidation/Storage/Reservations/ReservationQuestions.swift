@@ -134,17 +134,17 @@ struct ReservationAnswer: Codable, Hashable, Sendable {
         case preemptAndAbort = "PREEMPT AND ABORT"
         case reset = "PREEMPT and LOGICAL UNIT RESET"
     }
-    var result: Result
+    var result = Result.done
     /// What the disk or the session said when it was not done.
-    var words: String
-    var milliseconds: Double
-    var keys: [ReservationKey]
+    var words = ""
+    var milliseconds = 0.0
+    var keys: [ReservationKey] = []
     var holder: ReservationKey?
     var barrier: Barrier?
     /// Of ``ReservationAct/capabilities``: whether registrations can outlast a loss of power.
     var canPersist: Bool?
     /// Of ``ReservationAct/beat(milliseconds:interval:)``: how long each round took.
-    var rounds: [Double]
+    var rounds: [Double] = []
     /// Of the same: the longest time between two heartbeats that were written, in milliseconds.
     var longestPause: Double?
     var watching: Watching?
@@ -173,24 +173,8 @@ struct ReservationAnswer: Codable, Hashable, Sendable {
         /// Milliseconds after the fence's answer, for each reading that differed from the one before.
         var changes: [Double]
     }
+}
 
-    init(
-        _ result: Result = .done, _ words: String = "", milliseconds: Double = 0, keys: [ReservationKey] = [],
-        holder: ReservationKey? = nil,
-        barrier: Barrier? = nil, canPersist: Bool? = nil, rounds: [Double] = [], longestPause: Double? = nil, watching: Watching? = nil,
-        writing: Writing? = nil, landing: Landing? = nil
-    ) {
-        self.result = result
-        self.words = words
-        self.milliseconds = milliseconds
-        self.keys = keys
-        self.holder = holder
-        self.barrier = barrier
-        self.canPersist = canPersist
-        self.rounds = rounds
-        self.longestPause = longestPause
-        self.watching = watching
-        self.writing = writing
-        self.landing = landing
-    }
+extension ReservationAnswer {
+    init(_ result: Result, _ words: String = "") { self.init(result: result, words: words) }
 }

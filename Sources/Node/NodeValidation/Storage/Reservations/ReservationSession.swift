@@ -213,11 +213,3 @@ actor ReservationSession {
         return try await places.concurrentMap { await actor.answer(act, at: $0) }
     }
 }
-
-extension Array {
-    fileprivate func asyncMap<Value>(_ transform: (Element) async throws -> Value) async throws -> [Value] {
-        var values: [Value] = []
-        for element in self { values.append(try await transform(element)) }
-        return values
-    }
-}
