@@ -117,18 +117,18 @@ extension MachineService: PeerOperations {
         machine.definition.bootFiles + (machine.definition.hasTPM ? [MachineTPM.program] : [])
     }
 
+    /// Returns the VM that a migration brings to this node.
+    private func arrival(_ migration: UUID, else code: APIError.Code = .notFound) throws(APIError) -> any ManagedVM {
+        guard let controller = roster.arrival(migration) else { throw error(code, "\(node) has no record of migration \(migration).") }
+        return controller
+    }
+
     public func resumeIncoming(_ request: ResumeRequest) async throws(APIError) -> ResumeReply {
-        guard let controller = roster.arrival(request.migration) else {
-            throw error(.refused, "\(node) has no record of migration \(request.migration).")
-        }
-        return try await controller.resume(request)
+        try await arrival(request.migration, else: .refused).resume(request)
     }
 
     public func deliverFrames(_ request: FrameDelivery) async throws(APIError) -> FrameReply {
-        guard let controller = roster.arrival(request.migration) else {
-            throw error(.notFound, "\(node) has no record of migration \(request.migration).")
-        }
-        return try await controller.deliver(request)
+        try await arrival(request.migration).deliver(request)
     }
 
     public func incomingState(_ migration: UUID) async throws(APIError) -> IncomingState {
@@ -147,8 +147,7 @@ extension MachineService: PeerOperations {
     }
 
     public func recoverIncoming(_ migration: UUID) async throws(APIError) -> IncomingReady {
-        guard let controller = roster.arrival(migration) else { throw error(.notFound, "\(node) has no record of migration \(migration).") }
-        return try await controller.recover(migration)
+        try await arrival(migration).recover(migration)
     }
 
     public func discardIncoming(_ migration: UUID, reason: String) async throws(APIError) {

@@ -15,8 +15,6 @@ package protocol SiteHandle: PowerHandle {
     func startElsewhere(because exclusion: String) async throws(APIError)
     func stopSuperseded() async
     func disksWithoutSpace() async throws -> [String]
-    func adopt() async
-    func show(_ state: VMRunState?, note: String?)
     func launchIncoming(_ guest: RunningGuest, _ layout: HardwareLayout, generationID: UUID?) async throws -> LocalMachine
     func reconcile() async
 }

@@ -7,7 +7,7 @@ import VMMigration
 /// What a migration borrows from the controller of a VM. Unlike other operations, it starts and ends QEMU and transfers ownership.
 ///
 /// The extensions of this protocol connect the controller to `VMMigration` on the source and on the destination.
-protocol MigrationHandle: VMHandle {
+protocol MigrationHandle: PowerHandle {
     /// The outgoing migration, until its last frames are forwarded.
     var departure: SourceRunner? { get set }
     /// The incoming migration, until its last frames are delivered.
@@ -17,13 +17,6 @@ protocol MigrationHandle: VMHandle {
     /// Whether I/O errors have paused the guest.
     var hasDiskErrors: Bool { get }
 
-    /// Connects to a QEMU process that an earlier node service started.
-    func adopt() async
-    /// Ends QEMU without asking the guest.
-    func endQEMU() async throws(MachineProcessError)
-    /// Sets the state and the explanation that the VM shows while it has no QEMU.
-    func show(_ state: VMRunState?, note: String?)
-
     /// Stores the ownership record that was just read or written; nil if it must be read again.
     func setRecord(_ record: OwnershipRecord?)
     /// Records that this node owns a VM that it has received.
@@ -32,8 +25,6 @@ protocol MigrationHandle: VMHandle {
     func ranOn(under epoch: UInt64)
     /// Records the epoch of a VM that stayed on this node.
     func follow(_ record: OwnershipRecord?, keptUnder epoch: UInt64?) async
-    /// Whether no other node can have run the VM since this epoch.
-    func mayKeepRunning(since epoch: UInt64?) async -> Bool
 }
 
 extension MigrationHandle {

@@ -11,6 +11,10 @@ package protocol PowerHandle: VMHandle {
     func boot() async throws(APIError)
     /// Ends QEMU without asking the guest.
     func endQEMU() async throws(MachineProcessError)
+    /// Connects to a QEMU process that an earlier node service started.
+    func adopt() async
+    /// Sets the state and the explanation that the VM shows while it has no QEMU.
+    func show(_ state: VMRunState?, note: String?)
     /// Whether the guest's memory of this epoch is current, and the node may run it.
     func mayKeepRunning(since epoch: UInt64?) async -> Bool
 }
