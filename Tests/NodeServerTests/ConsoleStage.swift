@@ -115,7 +115,9 @@ enum ConsoleStage {
             let identity = ListenerIdentity()
             try identity.showMember(folder: certificates.n1)
             let pages = certificates.folder + "/web"
-            try FileManager.default.createDirectory(atPath: pages, withIntermediateDirectories: true)
+            // A lab in a checkout also reaches the pages through a link.
+            try FileManager.default.createDirectory(atPath: pages + "-files", withIntermediateDirectories: true)
+            try FileManager.default.createSymbolicLink(atPath: pages, withDestinationPath: pages + "-files")
             try Data("<html><head></head><script src=\"/web/main.js\"></script></html>".utf8).write(
                 to: URL(filePath: pages + "/index.html"))
             try Data("import '/lib/novnc/core/rfb.js'".utf8).write(to: URL(filePath: pages + "/main.js"))

@@ -30,6 +30,12 @@ import VMImport
         try await run(prelude + "\n" + check)
     }
 
+    @Test("An import finds the files of a directory through a symbolic link")
+    func linkedDirectory() async throws {
+        try await run("mkdir export; touch export/web.ovf; ln -s export link")
+        #expect(LocalFiles().files(below: directory + "/link") == [directory + "/link/web.ovf"])
+    }
+
     private func missingImages(of description: String) throws -> [String: String] {
         try description.write(toFile: directory + "/vm", atomically: true, encoding: .utf8)
         return try MachineImport.machine(at: directory + "/vm", in: LocalFiles()).missingImages

@@ -43,7 +43,8 @@ public struct LocalFiles: SourceFiles {
         var isFolder: ObjCBool = false
         guard FileManager.default.fileExists(atPath: folder, isDirectory: &isFolder), isFolder.boolValue else { return nil }
         var found: [String] = []
-        let names = FileManager.default.enumerator(atPath: folder)
+        // The enumerator lists nothing if the last component of its path is a symbolic link.
+        let names = FileManager.default.enumerator(atPath: folder + "/.")
         while found.count < Self.maximumFiles, let name = names?.nextObject() as? String {
             if byteCount(of: folder + "/" + name) != nil { found.append(folder + "/" + name) }
         }

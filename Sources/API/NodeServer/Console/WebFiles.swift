@@ -92,7 +92,8 @@ struct WebFiles: Sendable {
     }
 
     private static func names(in folder: String) -> [String] {
-        (FileManager.default.enumerator(atPath: folder)?.compactMap { $0 as? String } ?? []).filter { name in
+        // The enumerator lists nothing if the last component of its path is a symbolic link.
+        (FileManager.default.enumerator(atPath: folder + "/.")?.compactMap { $0 as? String } ?? []).filter { name in
             types.keys.contains { name.hasSuffix($0) }
         }
     }

@@ -5,7 +5,7 @@ enum XTermScript {
     /// - Parameter folder: `lib` of the package `node-xterm`.
     /// - Returns: nil where the package is not installed.
     static func make(from folder: String) -> [UInt8]? {
-        guard let files = FileManager.default.enumerator(atPath: folder)?.compactMap({ $0 as? String }) else { return nil }
+        guard let files = FileManager.default.enumerator(atPath: folder + "/.")?.compactMap({ $0 as? String }) else { return nil }
         let modules = files.filter { $0.hasSuffix(".js") && !$0.hasSuffix(".test.js") && !$0.hasPrefix("addons/") }.sorted()
         guard modules.contains("public/Terminal.js") else { return nil }
         var script = "'use strict';const xtermModules={};\n"
