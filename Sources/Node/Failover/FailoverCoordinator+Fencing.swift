@@ -156,13 +156,19 @@ extension FailoverCoordinator {
             throw FenceFailure("The node is no longer marked as failed, or another node is now the leader.")
         }
         logger.notice("powering off a failed node", metadata: ["node": "\(victim.name)", "agent": "\(device.agent)"])
-        let failure = await race { () -> String? in
-            do { try await self.devices.powerOff(device) } catch { return "\(error)" }
-            return nil
-        } against: {
+        // Unlike `race`, this group waits on the actor, so a completed power-off cancels the monitor before its next check.
+        let failure = await withTaskGroup(of: String?.self) { group in
+            group.addTask {
+                do { try await self.devices.powerOff(device) } catch { return "\(error)" }
+                return nil
+            }
             // Agents may wait before they act. One that is not to act any more is killed.
-            await poll(within: nil, every: .milliseconds(200), clock: self.clock, until: { await !self.isLost(node) })
-            return "The node rejoined the cluster, or another node is now the leader."
+            group.addTask {
+                await poll(within: nil, every: .milliseconds(200), clock: self.clock, until: { await !self.isLost(node) })
+                return "The node rejoined the cluster, or another node is now the leader."
+            }
+            defer { group.cancelAll() }
+            return await group.next() ?? nil
         }
         guard let failure else { return "\(device.agent) on \(self.node) powered off the node, and the fence device confirmed it." }
         let advice = "\(failure) Test the fence device with: apus node fencing \(victim.name) --test"
