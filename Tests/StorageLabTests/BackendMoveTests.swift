@@ -63,7 +63,6 @@ struct BackendMoveTests {
             let record = try await guest.record(of: guest.start(to: ClusterStage.n2))
             try #require(record.outcome == .completed, "\(record.message)")
             try await verify(guest, isOnSAN: false)
-            await stage.close()
         }
     }
 

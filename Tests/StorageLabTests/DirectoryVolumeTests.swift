@@ -53,7 +53,6 @@ struct DirectoryVolumeTests {
             try await verify(guest, fileSizes: [8, 96])
             try await shell.run("apus vm stop \(guest.name) --force")
             #expect(try await eventually(within: 30) { try Self.owners(shell) == [0, 0] })
-            await stage.close()
         }
     }
 
