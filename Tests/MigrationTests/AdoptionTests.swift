@@ -38,10 +38,8 @@ extension MigrationTests {
             "A machine whose QEMU dies is booted again, or left, as its policy says", .timeLimit(.minutes(4)),
             arguments: TestPart.of(CrashPolicy.allCases, standard: { $0 == .restart }))
         func crash(policy: CrashPolicy) async throws {
-            let stage = try Stage.get()
-            let machine = MovingMachine(stage, number: 13, onCrash: policy)
-            try await machine.whileThere {
-                let before = try await machine.settle(within: 20)
+            let machine = try MovingMachine(number: 13, onCrash: policy)
+            try await machine.whileThere { before in
                 let process = try #require(try machine.processes(on: before.node).first)
                 _ = try await machine.journal(boots: 1)
                 #expect(kill(process, SIGKILL) == 0)
@@ -54,8 +52,7 @@ extension MigrationTests {
                     try await machine.waitUntil(within: 60) { await machine.status(on: before.node)?.state == .crashed }
                     #expect(try machine.processes(on: before.node).isEmpty)
                     // The operator has looked at it.
-                    _ = try await machine.client().startMachine(machine.name)
-                    _ = try await machine.settle(within: MovingMachine.bootSeconds)
+                    try await machine.boot()
                 }
                 let journal = try await machine.journal(boots: 2)
                 #expect(journal.good && journal.boots == 2, "\(journal)")
@@ -64,10 +61,8 @@ extension MigrationTests {
 
         @Test("A guest that powers itself off is stopped, and stays so", .timeLimit(.minutes(4)))
         func shutdown() async throws {
-            let stage = try Stage.get()
-            let machine = MovingMachine(stage, number: 14, guest: .linux)
-            try await machine.whileThere {
-                let place = try await machine.settle(within: 20)
+            let machine = try MovingMachine(number: 14, guest: .linux)
+            try await machine.whileThere { place in
                 try await machine.powerItselfOff(on: place.node)
                 try await machine.waitUntil(within: 60) { try await machine.client().machine(machine.name).state == .stopped }
                 #expect(try machine.processes(on: place.node).isEmpty)

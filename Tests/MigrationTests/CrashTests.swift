@@ -16,8 +16,7 @@ extension MigrationTests {
         func restart() async throws {
             let stage = try Stage.get()
             let machine = MovingMachine(stage, number: 21, guest: .linux)
-            try await machine.whileThere {
-                let first = try await machine.settle(within: 20)
+            try await machine.whileThere { first in
                 let process = try #require(try machine.processes(on: first.node).first)
                 let socket = try machine.folder(on: first.node) + "/agent.sock"
                 let permissions = try FileManager.default.attributesOfItem(atPath: socket)[.posixPermissions] as? Int
@@ -66,8 +65,7 @@ extension MigrationTests {
             var older = MovingMachine(stage, number: 23)
             older.change = { $0.pciLayout = .rootPorts }
             let machine = older
-            try await machine.whileThere {
-                let place = try await machine.settle(within: 20)
+            try await machine.whileThere { place in
                 try await bootAsBefore(machine, stage, on: place.node)
                 _ = try await machine.settle(within: MovingMachine.bootSeconds)
                 #expect(try machine.processes(on: place.node).map(MovingMachine.isWatched) == [false])
@@ -118,10 +116,8 @@ extension MigrationTests {
             "A guest that panics stays as it is, if its policy says so; an agent shuts down one that ignores the power button",
             .timeLimit(.minutes(4)))
         func stop() async throws {
-            let stage = try Stage.get()
-            let machine = MovingMachine(stage, number: 22, guest: .linux, onCrash: .stop)
-            try await machine.whileThere {
-                let place = try await machine.settle(within: 20)
+            let machine = try MovingMachine(number: 22, guest: .linux, onCrash: .stop)
+            try await machine.whileThere { place in
                 let processes = try machine.processes(on: place.node)
                 try await machine.type("echo c >/proc/sysrq-trigger", on: place.node)
                 try await machine.waitUntil(within: 60) { await machine.status(on: place.node)?.state == .crashed }
@@ -131,8 +127,7 @@ extension MigrationTests {
                 #expect(try machine.processes(on: place.node) == processes)
 
                 // The operator has looked at it.
-                _ = try await machine.client().startMachine(machine.name)
-                _ = try await machine.settle(within: MovingMachine.bootSeconds)
+                try await machine.boot()
                 try await machine.type("killall power", on: place.node)
                 let console = try machine.console(on: place.node)
                 #expect(try await machine.client().stopMachine(machine.name, force: false).state == .stopped)

@@ -29,7 +29,7 @@ extension MigrationTests {
             let furnished = machine
             try await stage.lab.guest().makeImage(
                 at: stage.node(Stage.n1).runtimeFolder + "/uefi.img", options: [MovingMachine.journalOption])
-            try await furnished.whileThere(image: "/run/apus/uefi.img") {
+            try await furnished.whileThere(image: "/run/apus/uefi.img") { _ in
                 let began = try await furnished.client().machine(furnished.name).machine
                 #expect(began.extents.keys.sorted() == ["data", "root"] && began.firmwareVariables != nil)
                 for kind in [MigrationKind.live, .quick] {

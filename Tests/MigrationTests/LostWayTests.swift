@@ -26,7 +26,7 @@ extension MigrationTests {
             var machine = MovingMachine(stage, number: 21, guest: .linux)
             machine.change = { $0.disks.append(VMDisk(name: "data", byteCount: 1 << 30, isThin: true)) }
             let node = try stage.node(Stage.n1)
-            try await machine.whileThere {
+            try await machine.whileThere { _ in
                 try #require(try await machine.settle(within: 20).node == Stage.n1)
                 try await machine.type(Self.write, on: Stage.n1)
                 try await Task.sleep(for: .seconds(3))

@@ -23,7 +23,7 @@ extension MigrationTests {
             try await stage.lab.guest().makeImage(
                 at: stage.lab.node("n1").runtimeFolder + "/memory.img", options: ["pti=off", "apus.memory=64:24:16"])
             try await stage.machine.quiet()
-            try await machine.whileThere(image: "/run/apus/memory.img") {
+            try await machine.whileThere(image: "/run/apus/memory.img") { _ in
                 try await expectGoodMemory(of: machine, on: Stage.n1)
                 var passes: [Int] = []
                 for round in 0..<4 {

@@ -12,8 +12,7 @@ extension MigrationTests {
     struct Orders {
         @Test("Two starts at once: one starts it, the other changes nothing", .timeLimit(.minutes(4)))
         func twoStarts() async throws {
-            let stage = try Stage.get()
-            let machine = MovingMachine(stage, number: 15)
+            let machine = try MovingMachine(number: 15)
             try await machine.createWithoutGuest()
             // At both nodes, and twice at one of them.
             let answers = await Self.atOnce([Stage.n1, Stage.n1, Stage.n2]) { try await machine.client($0).startMachine(machine.name) }
@@ -27,8 +26,7 @@ extension MigrationTests {
 
         @Test("A stop by force overtakes one that waits for the guest, and both succeed", .timeLimit(.minutes(4)))
         func forceOvertakes() async throws {
-            let stage = try Stage.get()
-            let machine = MovingMachine(stage, number: 16)
+            let machine = try MovingMachine(number: 16)
             try await machine.createWithoutGuest()
             // Its firmware knows of no power button, so the first stop would fail after a minute.
             _ = try await machine.client().startMachine(machine.name)
@@ -45,8 +43,7 @@ extension MigrationTests {
 
         @Test("Starts, stops and moves at the same time end in one state that all agree on", .timeLimit(.minutes(4)))
         func mixed() async throws {
-            let stage = try Stage.get()
-            let machine = MovingMachine(stage, number: 17)
+            let machine = try MovingMachine(number: 17)
             try await machine.createWithoutGuest()
             for _ in 0..<3 {
                 async let started = Self.atOnce(Stage.nodes) { try await machine.client($0).startMachine(machine.name) }
@@ -72,8 +69,7 @@ extension MigrationTests {
             "A machine whose QEMU cannot be killed is not stopped before that is gone", .timeLimit(.minutes(4)),
             .enabled(if: Freezer.isThere, "Needs the freezer of control groups version 1."))
         func unkillable() async throws {
-            let stage = try Stage.get()
-            let machine = MovingMachine(stage, number: 18)
+            let machine = try MovingMachine(number: 18)
             try await machine.createWithoutGuest()
             _ = try await machine.client().startMachine(machine.name)
             let process = try #require(try machine.processes(on: Stage.n1).first)
@@ -97,7 +93,7 @@ extension MigrationTests {
             let stage = try Stage.get()
             let machines = [19, 20].map { MovingMachine(stage, number: $0, guest: .linux) }
             // Both guests boot first. One that has just started uses so little memory that its migration ends too early.
-            try await machines[0].whileThere { try await machines[1].whileThere { try await checkSharedBandwidth(of: machines) } }
+            try await machines[0].whileThere { _ in try await machines[1].whileThere { _ in try await checkSharedBandwidth(of: machines) } }
         }
 
         private func checkSharedBandwidth(of machines: [MovingMachine]) async throws {

@@ -32,7 +32,7 @@ extension MigrationTests {
             try await stage.lab.guest().makeImage(
                 at: stage.lab.node("n1").runtimeFolder + "/dirty.img", options: [MovingMachine.journalOption, "apus.dirty=64:120"])
             try await stage.machine.quiet()
-            try await machine.whileThere(image: "/run/apus/dirty.img") {
+            try await machine.whileThere(image: "/run/apus/dirty.img") { _ in
                 try await move(machine, stage, faults, expected)
                 let boots = expected == .moved ? 1 : 2
                 let journal = try await machine.journal(boots: boots)

@@ -89,8 +89,7 @@ extension MigrationTests {
 
         @Test("A machine that is not running, or does not exist", .timeLimit(.minutes(4)))
         func notRunning() async throws {
-            let stage = try Stage.get()
-            let stopped = MovingMachine(stage, number: 11)
+            let stopped = try MovingMachine(number: 11)
             try await stopped.create()
             let error = await #expect(throws: APIError.self) { try await stopped.start(stopped.order(to: Stage.n2)) }
             #expect(

@@ -16,8 +16,7 @@ extension MigrationTests {
             let array = MoodyArray(stage, node: Stage.n1)
             let machine = MovingMachine(stage, number: 19)
             try await array.during {
-                try await machine.whileThere {
-                    let before = try await machine.settle(within: 20)
+                try await machine.whileThere { before in
                     let process = try machine.processes(on: Stage.n1)
                     let written = try await machine.journal(boots: 1).last
                     try #require(written > 0)
@@ -39,10 +38,8 @@ extension MigrationTests {
 
         @Test("A guest that switches itself off while it is copied is stopped, and can be started", .timeLimit(.minutes(4)))
         func offWhileCopied() async throws {
-            let stage = try Stage.get()
-            let machine = MovingMachine(stage, number: 20, guest: .linux)
-            try await machine.whileThere {
-                _ = try await machine.settle(within: 20)
+            let machine = try MovingMachine(number: 20, guest: .linux)
+            try await machine.whileThere { _ in
                 // Slow enough that it is still being copied when the guest has heard.
                 let migration = try await machine.start(machine.order(to: Stage.n2, bandwidth: 8_000_000))
                 try await machine.waitForMemory(of: migration)
@@ -52,8 +49,7 @@ extension MigrationTests {
                 #expect(record.message.contains("web20 shut down during the migration. web20 is stopped on n1."), "\(record)")
                 #expect(try await eventually(within: 60) { try await machine.client().machine(machine.name).state == .stopped })
                 #expect(try Stage.nodes.allSatisfy { try machine.processes(on: $0).isEmpty })
-                _ = try await machine.client().startMachine(machine.name)
-                _ = try await machine.settle(within: MovingMachine.bootSeconds)
+                try await machine.boot()
             }
         }
 

@@ -97,7 +97,7 @@ extension MigrationTests {
             var changed = MovingMachine(stage, number: 31, guest: .linux)
             changed.change = { ($0.vcpus, $0.interfaces[0].queues) = (2, 2) }
             let machine = changed
-            try await machine.whileThere {
+            try await machine.whileThere { _ in
                 let source = try await machine.ready().node
                 try await expectBothQueues(machine, on: source)
                 try await withoutLoss(machine, ports: [7_000, 7_001]) {
@@ -125,7 +125,7 @@ extension MigrationTests {
             var changed = MovingMachine(stage, number: 57, guest: .linux)
             changed.change = { ($0.firmware, $0.interfaces[0].effectiveModel) = (firmware, model) }
             let machine = changed
-            try await machine.whileThere {
+            try await machine.whileThere { _ in
                 let source = try await machine.ready().node
                 // QEMU's vmxnet3 drops frames when the guest's receive ring is full, so the probe must not queue more than it holds.
                 try await withoutLoss(machine, limit: model == .vmxnet3 ? ["--max-unanswered", "100"] : ProbeLimit.arguments) {
@@ -157,10 +157,9 @@ extension MigrationTests {
 
         @Test("A thin disk grows before a long migration")
         func thinDisk() async throws {
-            let stage = try Stage.get()
-            var machine = MovingMachine(stage, number: 32, guest: .linux)
+            var machine = try MovingMachine(number: 32, guest: .linux)
             machine.change = { $0.disks.append(VMDisk(name: "data", byteCount: 512 << 20, isThin: true)) }
-            try await machine.whileThere {
+            try await machine.whileThere { _ in
                 let source = try await machine.ready().node
                 try await machine.type("dd if=/dev/zero of=/dev/vdb bs=1M count=8 oflag=direct && echo WRIT''TEN", on: source)
                 try await machine.console(on: source).wait(for: "WRITTEN", seconds: 30)

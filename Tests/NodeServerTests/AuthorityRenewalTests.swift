@@ -23,9 +23,7 @@ struct AuthorityRenewalTests {
         try await RunningServer.with(identity: "\(folder)/n1-\(server)") { running in
             let port = try #require(running.port)
             for generation in 0...3 {
-                let client = try NodeClient(
-                    address: "127.0.0.1", port: port, node: Samples.n1, identity: "\(folder)/n2-\(generation)", connectTimeout: .seconds(15)
-                )
+                let client = try running.client(as: "\(folder)/n2-\(generation)")
                 #expect(try await client.nodes() == Samples.nodeStatuses, "a client of generation \(generation)")
                 await client.close()
             }

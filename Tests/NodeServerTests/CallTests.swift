@@ -11,13 +11,12 @@ struct CallTests {
     @Test("Every request reaches its handler unchanged, and so does the reply")
     func everyOperation() async throws {
         try await RunningServer.with { server in
-            let client = NodeClient(socketPath: server.socketPath)
             func check<Body: Described, Reply: Described>(_ endpoint: EndpointDescription, _ body: Body, _: Reply.Type) async throws {
                 let typed = Endpoint<Body, Reply>(
                     endpoint.method, endpoint.path, endpoint.summary, for: endpoint.callers, deadline: .seconds(30),
                     replies: endpoint.replyForm)
                 let earlier = await server.node.calls.count
-                let reply = try await client.send(typed, endpoint.sampleParameters, body: body)
+                let reply = try await server.client.send(typed, endpoint.sampleParameters, body: body)
                 let call = try #require(await server.node.calls.dropFirst(earlier).first, "\(endpoint)")
                 #expect(call.endpoint.description == endpoint.description && call.parameters == endpoint.sampleParameters)
                 #expect(try Self.isEqual(call.body as? Body, body), "\(endpoint)")
@@ -28,8 +27,7 @@ struct CallTests {
                 let body = try Samples.first(of: endpoint.request ?? NoContent.self)
                 try await check(endpoint, body, endpoint.reply)
             }
-            #expect(try await client.call(Endpoints.openAPI) == OpenAPIDocument(version: "0.0.0-test", endpoints: Endpoints.all))
-            await client.close()
+            #expect(try await server.client.call(Endpoints.openAPI) == OpenAPIDocument(version: "0.0.0-test", endpoints: Endpoints.all))
         }
     }
 
@@ -42,11 +40,10 @@ struct CallTests {
     @Test("Downloads of secrets are recorded, and the single sign-on secret is never returned")
     func secrets() async throws {
         try await RunningServer.with { server in
-            let client = NodeClient(socketPath: server.socketPath)
-            #expect(try await client.call(Endpoints.backUpCluster) == Samples.clusterBackup)
-            #expect(try await client.call(Endpoints.backupKey).key.exposed == "fir-tree")
+            #expect(try await server.client.call(Endpoints.backUpCluster) == Samples.clusterBackup)
+            #expect(try await server.client.call(Endpoints.backupKey).key.exposed == "fir-tree")
             #expect(await server.node.received([Samples.backupNote, Samples.keyNote]))
-            let provider = try await client.call(Endpoints.setSignOn, body: SignOnRequest(provider: Samples.provider)).provider
+            let provider = try await server.client.call(Endpoints.setSignOn, body: SignOnRequest(provider: Samples.provider)).provider
             #expect(provider?.client == "apus" && provider?.secret == nil)
         }
     }
@@ -56,10 +53,9 @@ struct CallTests {
         let error = APIError(code, "It is \"so\" – naïvely.", node: Samples.n2)
         try await RunningServer.with { server in
             await server.node.fail(with: error)
-            let client = NodeClient(socketPath: server.socketPath)
-            await #expect(throws: error) { try await client.machines() }
-            await #expect(throws: error) { try await client.followMigration(Samples.id) }
-            await #expect(throws: error) { try await client.deleteMachine(Samples.web) }
+            await #expect(throws: error) { try await server.client.machines() }
+            await #expect(throws: error) { try await server.client.followMigration(Samples.id) }
+            await #expect(throws: error) { try await server.client.deleteMachine(Samples.web) }
         }
     }
 
@@ -114,17 +110,16 @@ struct CallTests {
     @Test("Frames up to 32 MiB pass, other bodies up to 4 MiB")
     func bodySizes() async throws {
         try await RunningServer.with { server in
-            let client = NodeClient(socketPath: server.socketPath)
             let frames = (0..<10_000).map { CapturedFrame(interface: "lan", bytes: Data(repeating: UInt8($0 & 255), count: 1_524)) }
             let resume = ResumeRequest(migration: Samples.id, epoch: 8, frames: frames)
-            #expect(try await client.resumeIncoming(resume) == Samples.resumed)
+            #expect(try await server.client.resumeIncoming(resume) == Samples.resumed)
             #expect(await server.node.received([resume]))
             var request = Samples.createRequest
             request.image = String(repeating: "x", count: 5 << 20)
             let tooLong = request
-            let error = await #expect(throws: APIError.self) { try await client.createMachine(tooLong) }
+            let error = await #expect(throws: APIError.self) { try await server.client.createMachine(tooLong) }
             #expect(error?.message.contains("4 MiB") == true, "\(String(describing: error))")
-            try await client.warmUp()
+            try await server.client.warmUp()
         }
     }
 

@@ -7,14 +7,13 @@ import Testing
 
 @Suite("Screens and serial ports over WebSockets", .timeLimit(.minutes(1)))
 struct ChannelTests {
-    private static func client(_ server: RunningServer) -> NodeClient { NodeClient(socketPath: server.socketPath) }
     /// The one that was opened last.
     private static func channel(_ server: RunningServer) async throws -> FakeChannel { try #require(await server.node.channels.last) }
 
     @Test("Bytes go both ways, whatever their number", arguments: MachineChannelKind.allCases)
     func echo(kind: MachineChannelKind) async throws {
         try await RunningServer.with { server in
-            let channel = try await Self.client(server).openChannel(kind, of: Samples.web)
+            let channel = try await server.client.openChannel(kind, of: Samples.web)
             #expect(await server.node.received(["\(kind) of web"]))
             for count in [1, 125, 126, 65_535, 65_536, 700_000] {
                 let bytes = (0..<count).map { UInt8(truncatingIfNeeded: $0 &* 31) }
@@ -33,12 +32,8 @@ struct ChannelTests {
     func mutualTLS() async throws {
         try await TestCertificates.with { certificates in
             try await RunningServer.with(identity: certificates.n1) { server in
-                let port = try #require(server.port)
-                func client(_ identity: String, _ node: NodeName?) throws -> NodeClient {
-                    try NodeClient(address: "127.0.0.1", port: port, node: node, identity: identity, connectTimeout: .seconds(15))
-                }
                 for (identity, node) in [(certificates.n2, Samples.n1), (certificates.administrator, Samples.n1), (certificates.n2, nil)] {
-                    let channel = try await client(identity, node).openChannel(.serial, of: Samples.web, isPassedOn: true)
+                    let channel = try await server.client(as: identity, to: node).openChannel(.serial, of: Samples.web, isPassedOn: true)
                     try await channel.send([1, 2, 3])
                     #expect(try await channel.receive() == [1, 2, 3])
                     await channel.close()
@@ -46,7 +41,7 @@ struct ChannelTests {
                 #expect(await server.node.received(Array(repeating: "serial of web, passed on", count: 3)))
 
                 for (identity, node) in [(certificates.n2, Samples.n2), (certificates.foreign, Samples.n1)] {
-                    let refused = try client(identity, node)
+                    let refused = try server.client(as: identity, to: node)
                     let called = await #expect(throws: APIError.self) { try await refused.nodes() }
                     let opened = await #expect(throws: APIError.self) { _ = try await refused.openChannel(.serial, of: Samples.web) }
                     #expect(opened == called)
@@ -80,7 +75,7 @@ struct ChannelTests {
 
             for error in [APIError(.notFound, "There is no x."), APIError(.refused, "It does not run.", node: Samples.n1)] {
                 await server.node.fail(with: error)
-                await #expect(throws: error) { _ = try await Self.client(server).openChannel(.screen, of: Samples.web) }
+                await #expect(throws: error) { _ = try await server.client.openChannel(.screen, of: Samples.web) }
             }
         }
     }
@@ -89,7 +84,7 @@ struct ChannelTests {
     func endings(ending: ChannelEnding, code: Int) async throws {
         try await RunningServer.with { server in
             let raw = try await RawWebSocket(server.socketPath)
-            let channel = try await Self.client(server).openChannel(.serial, of: Samples.web)
+            let channel = try await server.client.openChannel(.serial, of: Samples.web)
             for channel in await server.node.channels { channel.end(ending) }
             let closing = try #require(await raw.closing())
             #expect(closing.code == code && closing.reason == ending.description)
@@ -125,7 +120,7 @@ struct ChannelTests {
                 await raw.send(frame.head, frame.payload, length: frame.length, isMasked: frame.isMasked)
                 #expect(await raw.closing()?.code == frame.code, "\(frame)")
             }
-            #expect(try await Self.client(server).nodes() == Samples.nodeStatuses)
+            #expect(try await server.client.nodes() == Samples.nodeStatuses)
         }
     }
 
@@ -167,7 +162,7 @@ struct ChannelTests {
         // The server disconnects after three intervals without a response. That must exceed a stall of the host.
         limits.ping = .seconds(1)
         try await RunningServer.with(limits: limits) { server in
-            let living = try await Self.client(server).openChannel(.serial, of: Samples.web)
+            let living = try await server.client.openChannel(.serial, of: Samples.web)
             try await Task.sleep(for: .seconds(4))
             try await living.send([1])
             #expect(try await living.receive() == [1])

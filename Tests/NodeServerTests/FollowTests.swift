@@ -17,8 +17,7 @@ struct FollowTests {
     @Test("Every status arrives when it is made, the last with its record")
     func follows() async throws {
         try await RunningServer.with { server in
-            let client = NodeClient(socketPath: server.socketPath)
-            let stream = try await client.followMigration(Samples.id)
+            let stream = try await server.client.followMigration(Samples.id)
             var iterator = stream.makeAsyncIterator()
             // The first comes while the stream is still open.
             #expect(try await iterator.next() == Samples.migration)
@@ -31,8 +30,7 @@ struct FollowTests {
     @Test("An error in the middle arrives as it was thrown")
     func errorInTheMiddle() async throws {
         try await RunningServer.with { server in
-            let client = NodeClient(socketPath: server.socketPath)
-            let stream = try await client.followMigration(Samples.id)
+            let stream = try await server.client.followMigration(Samples.id)
             await server.node.finishStreams(throwing: Samples.error)
             await #expect(throws: Samples.error) { try await Self.collect(stream) }
         }
@@ -41,9 +39,8 @@ struct FollowTests {
     @Test("A follower that goes away ends the stream in the node service")
     func followerLeaves() async throws {
         try await RunningServer.with { server in
-            let client = NodeClient(socketPath: server.socketPath)
-            let follower = Task { try await Self.collect(try await client.followMigration(Samples.id)) }
-            let second = try await client.followMigration(Samples.id)
+            let follower = Task { try await Self.collect(try await server.client.followMigration(Samples.id)) }
+            let second = try await server.client.followMigration(Samples.id)
             try await requireEventually(within: 120, every: 5) { await server.node.followers >= 2 }
             follower.cancel()
             #expect(await server.node.waitForEndedFollowers(1))
@@ -101,12 +98,11 @@ struct FollowTests {
     @Test("An order right after the end of a stream is carried out, also when the server is slow to close")
     func orderAfterTheEnd() async throws {
         try await RunningServer.with { server in
-            let client = NodeClient(socketPath: server.socketPath)
             for _ in 0..<100 {
-                let stream = try await client.followMigration(Samples.id)
+                let stream = try await server.client.followMigration(Samples.id)
                 await server.node.finishStreams()
                 #expect(try await Self.collect(stream).last == Samples.endedMigration)
-                _ = try await client.startMachine(Samples.web)
+                _ = try await server.client.startMachine(Samples.web)
             }
         }
     }

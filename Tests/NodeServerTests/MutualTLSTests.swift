@@ -10,26 +10,17 @@ import Testing
 @Suite("Mutual TLS", .serialized, .timeLimit(.minutes(1)))
 struct MutualTLSTests {
     /// A server with n1's identity, and clients to it.
-    private static func withServer(
-        _ body: @Sendable (RunningServer, TestCertificates, Int) async throws -> Void
-    ) async throws {
+    private static func withServer(_ body: @Sendable (RunningServer, TestCertificates, Int) async throws -> Void) async throws {
         try await TestCertificates.with { certificates in
-            try await RunningServer.with(identity: certificates.n1) { server in
-                let port = try #require(server.port)
-                try await body(server, certificates, port)
-            }
+            try await RunningServer.with(identity: certificates.n1) { try await body($0, certificates, #require($0.port)) }
         }
-    }
-
-    private static func client(_ port: Int, as identity: String, to node: NodeName? = Samples.n1) throws -> NodeClient {
-        try NodeClient(address: "127.0.0.1", port: port, node: node, identity: identity, connectTimeout: .seconds(15))
     }
 
     @Test("A node may call everything, by name and by address")
     func nodes() async throws {
         try await Self.withServer { server, certificates, port in
             for node in [Samples.n1, nil] {
-                let client = try Self.client(port, as: certificates.n2, to: node)
+                let client = try server.client(as: certificates.n2, to: node)
                 #expect(try await client.nodes() == Samples.nodeStatuses)
                 #expect(try await client.facts() == Samples.facts)
                 #expect(try await client.resumeIncoming(Samples.resume) == Samples.resumed)
@@ -41,7 +32,7 @@ struct MutualTLSTests {
     @Test("An administrator may do what operators do, and not what nodes do among themselves")
     func administrator() async throws {
         try await Self.withServer { server, certificates, port in
-            let client = try Self.client(port, as: certificates.administrator)
+            let client = try server.client(as: certificates.administrator)
             #expect(try await client.machines() == [Samples.vmStatus])
             let error = await #expect(throws: APIError.self) { try await client.resumeIncoming(Samples.resume) }
             #expect(error?.code == .forbidden)
@@ -57,7 +48,7 @@ struct MutualTLSTests {
     @Test("A node of another cluster is refused, from either side")
     func foreigner() async throws {
         try await Self.withServer { server, certificates, port in
-            let stranger = try Self.client(port, as: certificates.foreign)
+            let stranger = try server.client(as: certificates.foreign)
             let error = await #expect(throws: APIError.self) { try await stranger.nodes() }
             #expect(error?.code == .unreachable)
             #expect(error?.message.contains("certificates from the same cluster") == true, "\(String(describing: error))")
@@ -67,7 +58,7 @@ struct MutualTLSTests {
             try FileManager.default.copyItem(atPath: certificates.foreign, toPath: mixed)
             try FileManager.default.removeItem(atPath: mixed + "/ca-cert.pem")
             try FileManager.default.copyItem(atPath: certificates.n1 + "/ca-cert.pem", toPath: mixed + "/ca-cert.pem")
-            let intruder = try Self.client(port, as: mixed)
+            let intruder = try server.client(as: mixed)
             let refusal = await #expect(throws: APIError.self) { try await intruder.nodes() }
             #expect(refusal?.code == .unreachable)
             #expect(await server.node.asked.isEmpty)
@@ -77,7 +68,7 @@ struct MutualTLSTests {
     @Test("Another node of the cluster at the address of the one that is meant is refused")
     func impostor() async throws {
         try await Self.withServer { server, certificates, port in
-            let client = try Self.client(port, as: certificates.n1, to: Samples.n2)
+            let client = try server.client(as: certificates.n1, to: Samples.n2)
             let error = await #expect(throws: APIError.self) { try await client.resumeIncoming(Samples.resume) }
             #expect(error?.code == .unreachable)
             #expect(error?.message.contains("is not node n2") == true, "\(String(describing: error))")
@@ -109,7 +100,7 @@ struct MutualTLSTests {
             }
             try FileManager.default.removeItem(atPath: streams + "/ca-cert.pem")
             try FileManager.default.copyItem(atPath: certificates.n1 + "/ca-cert.pem", toPath: streams + "/ca-cert.pem")
-            let error = await #expect(throws: APIError.self) { try await Self.client(port, as: streams).nodes() }
+            let error = await #expect(throws: APIError.self) { try await server.client(as: streams).nodes() }
             #expect(error?.code == .unreachable)
             #expect(await server.node.asked.isEmpty)
         }
@@ -130,7 +121,7 @@ struct MutualTLSTests {
                     print(len(s.recv(1)))
                     """
                 async let stalled = CommandRun.run("/usr/bin/timeout", ["50", "/usr/bin/python3", "-c", script])
-                #expect(try await Self.client(port, as: certificates.n2).nodes() == Samples.nodeStatuses)
+                #expect(try await server.client(as: certificates.n2).nodes() == Samples.nodeStatuses)
                 let (status, text) = await stalled
                 #expect(status == 0 || text.contains("ConnectionReset"), "\(text)")
             }
@@ -161,7 +152,7 @@ struct MutualTLSTests {
         try authority.issueNodeCertificate(node: "n2", addresses: [], now: now.addingTimeInterval(daysAhead * 86_400)).write(
             to: folder.path + "/n2")
         try await RunningServer.with(identity: folder.path + "/n1") { server in
-            let client = try Self.client(try #require(server.port), as: folder.path + "/n2")
+            let client = try server.client(as: folder.path + "/n2")
             guard daysAhead > 0 else {
                 #expect(try await client.nodes() == Samples.nodeStatuses)
                 return

@@ -1,4 +1,5 @@
 import ClusterAPI
+import ClusterModel
 import Foundation
 import Logging
 import NodeClient
@@ -11,6 +12,13 @@ struct RunningServer: Sendable {
     let folder: String
     let port: Int?
     var socketPath: String { folder + "/apusd.sock" }
+    /// A client of the server's Unix socket.
+    let client: NodeClient
+
+    /// Returns a client that connects with mutual TLS, and expects the certificate of `node`.
+    func client(as identity: String, to node: NodeName? = Samples.n1) throws -> NodeClient {
+        try NodeClient(address: "127.0.0.1", port: #require(port), node: node, identity: identity, connectTimeout: .seconds(15))
+    }
 
     /// - Parameters:
     ///   - identity: With one, the server listens on loopback with this identity too.
@@ -39,7 +47,8 @@ struct RunningServer: Sendable {
                 try await group.next()
                 throw APIError(.failed, "The server ended before it listened.")
             }
-            let value = try await body(RunningServer(node: node, folder: folder, port: opened.port))
+            let client = NodeClient(socketPath: folder + "/apusd.sock")
+            let value = try await body(RunningServer(node: node, folder: folder, port: opened.port, client: client))
             group.cancelAll()
             try await group.next()
             return value

@@ -13,12 +13,11 @@ struct TaskAPITests {
     func result() async throws {
         try await RunningServer.with { server in
             await server.node.take(.seconds(2))
-            let client = NodeClient(socketPath: server.socketPath)
             let expected = try Samples.first(of: VMStatus.self) as? VMStatus
-            #expect(try await client.call(Endpoints.moveDisks, Samples.web, body: Self.move) == expected)
+            #expect(try await server.client.call(Endpoints.moveDisks, Samples.web, body: Self.move) == expected)
             let error = APIError(.invalid, "The volume is full.", node: Samples.n2)
             await server.node.fail(with: error)
-            await #expect(throws: error) { try await client.call(Endpoints.moveDisks, Samples.web, body: Self.move) }
+            await #expect(throws: error) { try await server.client.call(Endpoints.moveDisks, Samples.web, body: Self.move) }
         }
     }
 
@@ -28,12 +27,11 @@ struct TaskAPITests {
             await server.node.take(.seconds(advances ? 8 : 3_600), reportsProgress: advances)
             let endpoint = Endpoint<MoveDisksRequest, VMStatus>(
                 .post, Endpoints.moveDisks.description.path, "", for: .operators, deadline: .seconds(5), task: { $1 })
-            let client = NodeClient(socketPath: server.socketPath)
             if advances {
-                let moved = try await client.call(endpoint, Samples.web, body: Self.move)
+                let moved = try await server.client.call(endpoint, Samples.web, body: Self.move)
                 #expect(moved.machine.name == Samples.web)
             } else {
-                let error = await #expect(throws: APIError.self) { try await client.call(endpoint, Samples.web, body: Self.move) }
+                let error = await #expect(throws: APIError.self) { try await server.client.call(endpoint, Samples.web, body: Self.move) }
                 #expect(error?.message.contains("made no progress for 5 s") == true)
             }
         }
@@ -43,9 +41,8 @@ struct TaskAPITests {
     func forwarding() async throws {
         try await RunningServer.with { server in
             await server.node.take(.seconds(3_600))
-            let client = NodeClient(socketPath: server.socketPath)
             let job = Job(.request, subject: "web", title: "Forwarding", operation: Endpoints.moveDisks.description)
-            JobRegistry().start(job) { try await client.call(Endpoints.moveDisks, Samples.web, body: Self.move) }
+            JobRegistry().start(job) { try await server.client.call(Endpoints.moveDisks, Samples.web, body: Self.move) }
             job.cancel(by: "root")
             await job.wait()
             #expect(job.summary.outcome == .cancelled)

@@ -15,6 +15,11 @@ extension Stage: MachineStage {
 }
 
 extension MovingMachine {
+    /// A VM in the lab of the running suite.
+    init(number: Int, guest: LabGuestType = .minimal, onCrash: CrashPolicy = .restart) throws {
+        self.init(try Stage.get(), number: number, guest: guest, onCrash: onCrash)
+    }
+
     /// The addresses that the guest derives from its MAC address.
     var address: (v4: String, v6: String) { LabGuest.addresses(mac: mac) ?? ("", "") }
 
@@ -34,17 +39,20 @@ extension MovingMachine {
     static let bootSeconds = 90.0
 
     /// Runs a test with it, created and booted. It is gone afterwards, whatever happened.
-    func whileThere(image: String? = nil, _ body: () async throws -> Void) async throws {
+    func whileThere(image: String? = nil, _ body: ((node: NodeName, epoch: UInt64)) async throws -> Void) async throws {
         try await create(image: image)
-        do {
-            _ = try await client().startMachine(name)
-            _ = try await settle(within: Self.bootSeconds)
-            try await body()
-        } catch {
+        do { try await body(boot()) } catch {
             try? await delete()
             throw error
         }
         try await delete()
+    }
+
+    /// Starts the VM, and returns where it runs when its guest responds.
+    @discardableResult
+    func boot() async throws -> (node: NodeName, epoch: UInt64) {
+        _ = try await client().startMachine(name)
+        return try await settle(within: Self.bootSeconds)
     }
 
     func delete() async throws {

@@ -56,7 +56,7 @@ struct Stage: LabStage {
     func withLinuxVM(number: Int, _ body: (MovingMachine) async throws -> Void) async throws {
         try await machine.quiet()
         let linux = MovingMachine(self, number: number, guest: .linux)
-        try await linux.whileThere { try await body(linux) }
+        try await linux.whileThere { _ in try await body(linux) }
     }
 
     /// Makes the next migration that leaves `node` wait in a phase, until the answer's `release` is called.
