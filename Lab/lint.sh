@@ -31,11 +31,7 @@ check_swift() {
   "${SWIFT:-swift}" format lint --strict --parallel --recursive Package.swift Sources Tests || status=1
   Lab/check-tuples.sh || status=1
   Lab/check-extensions.sh || status=1
-  # The tests use debug builds, in which this works.
-  if grep -rnE '@TaskLocal.*->' Sources; then
-    echo "A task-local function crashes in release builds. Wrap it in a structure." >&2
-    status=1
-  fi
+  Lab/tidy.py || status=1
 }
 
 check_web() { tsc -p Web || status=1; }
