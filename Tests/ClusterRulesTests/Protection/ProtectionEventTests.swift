@@ -99,7 +99,7 @@ struct ProtectionEventTests {
             subject = kind == .storage ? "storage path on node2 (data)" : "uplink on node2 (eno1)"
         }
         #expect(cluster.assess().report.problems.map(\.severity) == [.warning])
-        #expect(try cluster.advance() == ["Protection was lost: \(subject)."])
+        #expect(try cluster.advance() == ["Protection is unavailable: \(subject)."])
         var withoutThirdNode = cluster
         withoutThirdNode.state.nodes[StateFixture.id(3)]?.presence = .fenced
         #expect(withoutThirdNode.assess().sample.faults.keys.compactMap(\.node) == [n2])
@@ -108,7 +108,7 @@ struct ProtectionEventTests {
         #expect(try cluster.advance().allSatisfy { !$0.contains("node2") })
         cluster.state.nodes[n2]?.presence = .up
         cluster.facts = healthy
-        #expect(try cluster.advance().map { $0.hasPrefix("Protection was restored") && $0.contains(subject) } == [true])
+        #expect(try cluster.advance().map { $0.hasPrefix("Protection is available") && $0.contains(subject) } == [true])
     }
 
     @Test("The verdict follows the worst problem, and missing facts are not healthy")
@@ -133,7 +133,7 @@ struct ProtectionEventTests {
     func lifetime() throws {
         var cluster = try ProtectedCluster()
         for id in cluster.facts.keys { cluster.facts[id]?.memoryAvailableMiB = 1 }
-        #expect(try cluster.advance() == ["Protection was lost: failover of vm1."])
+        #expect(try cluster.advance() == ["Protection is unavailable: failover of vm1."])
         cluster.state.machines[vm1]?.owner = n2
         #expect(try cluster.advance() == [])
         cluster.state.machines[vm1] = nil

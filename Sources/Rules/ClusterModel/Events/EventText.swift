@@ -123,8 +123,9 @@ struct EventText {
         case .vmSuperseded: "Site \(f.site) took over \(f.vm) in a failover. The VM cannot run in this cluster."
         case .vmLeftSite: "\(f.vm) was moved to site \(f.site)."
         case .vmArrivedAtSite: "\(f.vm) was moved from site \(f.site) to \(f.node)."
-        case .protectionLost: "Protection was lost: \(f.protections)."
-        case .protectionRestored: "Protection was restored: \(f.protections)."
+        // The protection may never have existed, such as failover after a second node has joined without a witness.
+        case .protectionLost: "Protection is unavailable: \(f.protections)."
+        case .protectionRestored: "Protection is available: \(f.protections)."
         case .vmBalancing: "Automatic balancing is migrating \(f.vm) from \(f.node) to \(f.destination)."
         case .balancingSet:
             "Automatic balancing is \(f.isTrue("enabled") ? "on" : "off"). "
