@@ -35,6 +35,10 @@ struct ConfigurationTests {
             ("nodes: n1", "line 5: nodes: \"n1\" is not a list. Write one entry per line, each starting with a hyphen."),
             ("nodes:\n  - n1", "line 6: nodes[0]: \"n1\" is not a mapping. Write one indented field per line."),
             ("apiPort: \"7060", "invalid YAML"),
+            ("```", "line 5: this line is a Markdown code fence"),
+            ("console:\n\tport: 7061", "The line is indented with a tab."),
+            ("apiPort:\u{a0}7060", "no-break space (U+00A0)"),
+            ("san:\n  portal: a\n  target: b\n\u{a0}\u{a0}initiator: c", "Check line 8. The line contains an invisible character"),
         ])
     func mistakes(line: String, expected: String) throws {
         let text = line.hasPrefix("nodes") ? "cluster: prod\nnode: n1\n\n\n" + line : Self.good + line
@@ -93,6 +97,10 @@ struct ConfigurationTests {
             "console: {urls: {n1: \"https://n1/\"}}\nmachineIDs: 2100000000-2100065535": [],
             "vhost_net: false": ["line 5: vhost_net: \(unknown) Did you mean vhostNet?"],
             "console:\n  prot: 0": ["line 6: console.prot: \(unknown) Did you mean port?"],
+            "watchdog: {}": [],
+            "watchdog:\n#  seconds: 20": [
+                "line 5: watchdog: is empty, so the watchdog is disabled. To enable it, set watchdog.device. Otherwise, remove the line."
+            ],
             "watchdog: {timeout: 20}": ["line 5: watchdog.timeout: \(unknown) Valid keys: device, seconds."],
             "\(san)  secretFile: /s": ["san.user: \(noCHAP)"],
             "\(san)  user: u\n  secretfile: /s": [

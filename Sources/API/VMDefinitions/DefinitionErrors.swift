@@ -30,15 +30,7 @@ public struct DefinitionProblem: Hashable, Sendable, CustomStringConvertible {
 extension DefinitionProblem {
     /// - Parameter lines: Of the whole file. YAML itself often stumbles a line later than where the cause is.
     func naming(invisibleCharactersIn lines: [Substring]) -> DefinitionProblem {
-        guard let line, line > 0, !lines.isEmpty else { return self }
-        let end = min(line, lines.count)
-        let suspects = lines[max(0, end - (field.isEmpty ? 2 : 1))..<end]
-        let invisible = suspects.lazy.compactMap { InvisibleCharacter.complaint(about: $0) }.first
-        // YAML 1.2 section 6.1; its parser only finds a "character that cannot start any token".
-        let hasTab = field.isEmpty && suspects.contains { $0.prefix(while: \.isWhitespace).contains("\t") }
-        guard let complaint = invisible ?? (hasTab ? "The line is indented with a tab. Indent with spaces." : nil) else {
-            return self
-        }
+        guard let line, let complaint = PastedText.complaint(at: line, in: lines, isSyntaxError: field.isEmpty) else { return self }
         var copy = self
         copy.message += " " + complaint
         return copy

@@ -32,7 +32,7 @@ public enum VMDefinitionFile {
     ) throws(DefinitionErrors) -> Value {
         do { return try readRoot(text, fileName: fileName, mayLackSizes: mayLackSizes, body) } catch {
             // Nobody sees why a line is refused that looks right.
-            let lines = text.utf8.count <= maximumByteCount ? text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline) : []
+            let lines = text.utf8.count <= maximumByteCount ? PastedText.lines(of: text) : []
             throw DefinitionErrors(error.problems.map { $0.naming(invisibleCharactersIn: lines) })
         }
     }
@@ -58,8 +58,8 @@ public enum VMDefinitionFile {
         guard text.utf8.count <= maximumByteCount else {
             throw refusal("the file has \(text.utf8.count) bytes, but the limit for a definition is \(maximumByteCount).")
         }
-        if let line = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).firstIndex(where: isMarkdownFence) {
-            throw refusal("this line is a Markdown code fence, not part of the definition. Remove all such lines.", line: line + 1)
+        if let line = PastedText.codeFence(in: text) {
+            throw refusal("this line is a Markdown code fence, not part of the definition. Remove all such lines.", line: line)
         }
         // Aliases are refused below, where they are met.
         guard !EmbeddedYAML.hasManyAliases(text) else {
@@ -89,9 +89,6 @@ public enum VMDefinitionFile {
         guard let value, reader.problems.isEmpty else { throw DefinitionErrors(reader.sortedProblems) }
         return value
     }
-
-    /// What surrounds a definition that was copied from a page: three backquotes, which begin nothing in YAML.
-    private static func isMarkdownFence(_ line: Substring) -> Bool { line.hasPrefix("```") || line.hasPrefix("~~~") }
 
     /// Line and sentence for what YAML itself objects to; never with the whole text in it.
     package static func explanation(of error: YamlError) -> (line: Int, message: String) {

@@ -7,6 +7,10 @@ struct ConfigurationMistake: CustomStringConvertible {
 
     /// - Parameter error: What decoding the text has thrown.
     init(_ error: any Error, in text: String) {
+        if let line = PastedText.codeFence(in: text) {
+            description = "line \(line): this line is a Markdown code fence, not part of the configuration. Remove all such lines."
+            return
+        }
         switch error {
         case DecodingError.typeMismatch(let type, let context):
             description = Self.placed(context.codingPath, in: text) { node in "\(Self.shown(node)) is not a \(Self.noun(type))." }
@@ -17,7 +21,8 @@ struct ConfigurationMistake: CustomStringConvertible {
         case DecodingError.dataCorrupted(let context):
             if let cause = context.underlyingError as? YamlError {
                 let (line, message) = VMDefinitionFile.explanation(of: cause)
-                description = "line \(line): \(message)"
+                let complaint = PastedText.complaint(at: line, in: PastedText.lines(of: text), isSyntaxError: true)
+                description = "line \(line): \(message)" + (complaint.map { " \($0)" } ?? "")
             } else {
                 description = Self.placed(context.codingPath, in: text) { _ in context.debugDescription }
             }
@@ -29,7 +34,7 @@ struct ConfigurationMistake: CustomStringConvertible {
     init(_ problem: String, in text: String) {
         let field = problem.prefix { $0 != ":" }
         let line = Self.withRoot(of: text) { $0?.mapping?.first { $0.key.string == String(field) }?.key.mark?.line }
-        description = (line.map { "line \($0): " } ?? "") + problem
+        description = (line.map { "line \($0): " } ?? "") + problem + Self.invisibleCharacter(in: text)
     }
 
     private static func placed(_ path: [any CodingKey], in text: String, _ message: (Node?) -> String) -> String {
@@ -49,7 +54,19 @@ struct ConfigurationMistake: CustomStringConvertible {
                 }
             }
             return (line.map { "line \($0): " } ?? "") + (field.isEmpty ? "" : "\(field): ") + message(node)
+                + invisibleCharacter(in: text)
         }
+    }
+
+    /// A no-break space in an indentation or after a colon changes the structure, so the error can be far from its line.
+    private static func invisibleCharacter(in text: String) -> String {
+        let lines = PastedText.lines(of: text).map { $0.prefix { $0 != "#" } }
+        for line in lines.indices.map({ $0 + 1 }) {
+            if let complaint = PastedText.complaint(at: line, in: lines, isSyntaxError: false) {
+                return " Check line \(line). \(complaint)"
+            }
+        }
+        return ""
     }
 
     /// Nodes know where they stand only as long as their parser is there.

@@ -133,6 +133,14 @@ extension NodeConfigurationFile {
         case .fixed(let configuration): warnings = unknownKeys(in: root, decoded: configuration, prefix: "")
         case .local(let settings): warnings = unknownKeys(in: root, decoded: settings, prefix: "")
         }
+        // Earlier releases ran without a watchdog in this case. An update must not arm one.
+        if case .local(let settings) = content, settings.watchdog == nil,
+            let key = root.mapping?.first(where: { $0.key.string == "watchdog" })?.key
+        {
+            warnings.append(
+                (key.mark.map { "line \($0.line): " } ?? "")
+                    + "watchdog: is empty, so the watchdog is disabled. To enable it, set watchdog.device. Otherwise, remove the line.")
+        }
         if let san = content.san, (san.user == nil) != (san.secretFile == nil) {
             let missing = san.user == nil ? "user" : "secretFile"
             warnings.append("san.\(missing): is missing, so CHAP is disabled. Set both san.user and san.secretFile, or neither.")
