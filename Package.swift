@@ -113,6 +113,8 @@ let package = Package(
         library("Clients/Ceph", ["CCeph", "ClusterModel", "EmulatedDisks", "Executors", "ReservationRules", "SCSI"]),
         library("Clients/KernelDisks", ["CBlockDevice", "ClusterModel", "Executors", "Processes", "SCSI"]),
         library("Clients/EmulatedDisks", ["CLocalDisk", "ClusterModel", "DurableFiles", "Executors", "SCSI"]),
+        // The steps that `apus` and the node service share to prepare a host.
+        library("Clients/HostSetup", ["ClusterModel", "DurableFiles", "EmulatedDisks", "Processes"]),
         library("Clients/FenceAgents", ["ClusterModel", "Processes"]),
         // What is told outside of the cluster: webhooks and mail.
         library(
@@ -295,8 +297,8 @@ let package = Package(
             "Node/ClusterAdmin",
             [
                 "Ceph", "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DiskImages", "EmulatedDisks", "Executors", "FenceAgents",
-                "Membership", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Notifications", "PAM", "Processes",
-                "QEMU", "SCSI", "SharedDisks", "VMBackup", "VMRuntime", "Validation", "ValidationReport", logging, nioSSL,
+                "HostSetup", "Membership", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Notifications", "PAM",
+                "Processes", "QEMU", "SCSI", "SharedDisks", "VMBackup", "VMRuntime", "Validation", "ValidationReport", logging, nioSSL,
             ]),
         library(
             "Node/NodeMonitoring",
@@ -327,7 +329,7 @@ let package = Package(
         program(
             "Sources/Programs/apus",
             [
-                "ByteStreams", "ClusterAPI", "ClusterModel", "DurableFiles", "EmulatedDisks", "Executors", "Lab", "NodeClient", "Processes",
+                "ByteStreams", "ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "HostSetup", "Lab", "NodeClient", "Processes",
                 "SourceHosts", "VMDefinitions", "VMImport", "Validation", "ValidationReport", argumentParser,
             ]),
         program(

@@ -5,6 +5,7 @@ import EmulatedDisks
 import Foundation
 import Testing
 
+@testable import HostSetup
 @testable import apus
 
 @Suite("The plan of apus init")
@@ -79,7 +80,7 @@ final class InitPlanTests {
 
     @Test("The default size leaves at least half of the free space") func defaultSize() throws {
         #expect(try FirstVolume.defaultSize(at: directory, freeBytes: 101 << 30) == 50 << 30)
-        #expect(throws: CommandFailure.self) { try FirstVolume.defaultSize(at: "file", freeBytes: 2_047 << 20) }
+        #expect(throws: SetupError.self) { try FirstVolume.defaultSize(at: "file", freeBytes: 2_047 << 20) }
     }
 
     @Test("The advice names only a bridge that has an uplink") func networkAdvice() throws {

@@ -1,7 +1,10 @@
 import ArgumentParser
+import ClusterModel
 import Foundation
+import SeededRandom
 import Testing
 
+@testable import HostSetup
 @testable import apus
 
 /// A script replaces the host's programs here. `Lab/hosts/initiator.sh` tests the real open-iscsi.
@@ -26,6 +29,7 @@ final class NodeSetupTests {
             echo "$*" >>\(root)/commands
             record=\(root + record)
             [ "$1" = iscsiadm ] || exit 0
+            [ "$3" != discovery ] || { printf '%s\\n' 'a:1,1 iqn.b' 'b:1,2 iqn.b' 'a:1,1 iqn.a' 'a:1,1 ../x'; exit \(loginCode); }
             shift 7
             case $* in
               "") [ -e $record ] || exit 21 ;;
@@ -39,9 +43,38 @@ final class NodeSetupTests {
         try write(script, to: "/sbin/iscsiadm")
         try write(secret + "\n", to: "/secret")
         try write("InitiatorName=iqn.host\n", to: "/etc/iscsi/initiatorname.iscsi")
-        return KernelInitiator(
-            portal: "portal", target: "iqn.test", requestedName: "iqn.host", user: "apus", secretFile: root + "/secret", root: root,
-            commandPrefix: ["sh", root + "/sbin/iscsiadm"])
+        var initiator = KernelInitiator()
+        (initiator.root, initiator.commandPrefix) = (root, ["sh", root + "/sbin/iscsiadm"])
+        return initiator
+    }
+
+    private func login(secret: KernelInitiator.CHAP.Source? = nil) -> KernelInitiator.Login {
+        var login = KernelInitiator.Login(portal: "portal", target: "iqn.test")
+        (login.requestedName, login.chap) = ("iqn.host", .init(user: "apus", secret: secret ?? .file(root + "/secret")))
+        return login
+    }
+
+    @Test("Discovery lists each valid target once, and explains a failure") func discovery() async throws {
+        #expect(try await initiator().discoverTargets(at: "a:1") == ["iqn.a", "iqn.b"])
+        #expect(try read("/commands").contains("-o nonpersistent"))
+        for (code, text) in [(4, "does not respond"), (24, "enter the target name")] {
+            let initiator = try initiator(loginCode: code)
+            let failure = await #expect(throws: SetupError.self) { try await initiator.discoverTargets(at: "a:1") }
+            #expect(failure?.message.contains(text) == true)
+        }
+    }
+
+    @Test("An accepted portal or target name is never an option, a path or several words") func addresses() throws {
+        #expect(
+            try ["san", "fd00::1", "10.0.0.1:860"].map { try ISCSIAddress.portal($0) } == ["san:3260", "[fd00::1]:3260", "10.0.0.1:860"])
+        for text in ["", "san:0", "san:65536", "san:"] { #expect(throws: SetupError.self) { try ISCSIAddress.portal(text) } }
+        var random = SeededGenerator(seed: 1)
+        let parts = ["iqn.", "a", "1", ".", ":", "-", "/", " ", "\n", "[", "]", ","]
+        for _ in 0..<300 {
+            let text = (0..<Int.random(in: 1...4, using: &random)).compactMap { _ in parts.randomElement(using: &random) }.joined()
+            guard ISCSIAddress.isName(text) || (try? ISCSIAddress.portal(text)) != nil else { continue }
+            #expect(!text.hasPrefix("-") && !text.contains { "/ \n,".contains($0) }, "\(text)")
+        }
     }
 
     @Test("New hosts prefer the kernel, and existing hosts keep the built-in initiator") func selection() throws {
@@ -68,8 +101,8 @@ final class NodeSetupTests {
     }
 
     @Test("A new or existing session becomes permanent, and the secret is on no command line", arguments: [0, 15])
-    func login(code: Int) async throws {
-        try await initiator(loginCode: code).connect()
+    func session(code: Int) async throws {
+        #expect(try await initiator(loginCode: code).connect(login(secret: code == 0 ? nil : .text(Secret(secret)))) == .connected)
         #expect(try read(record).contains("node.session.auth.password = \(secret)\n"))
         #expect(try read(record).contains("node.startup = automatic"))
         #expect(try !read("/commands").contains(secret))
@@ -77,7 +110,7 @@ final class NodeSetupTests {
 
     @Test("An existing record keeps its credentials") func existingCredentials() async throws {
         try write("node.session.auth.password = old\n", to: record)
-        try await initiator(loginCode: 15).connect()
+        #expect(try await initiator(loginCode: 15).connect(login()) == .keptCredentials)
         #expect(try read(record) == "node.session.auth.password = old\nnode.startup = automatic\n")
     }
 
@@ -85,8 +118,8 @@ final class NodeSetupTests {
     func failedLogin(hadRecord: Bool) async throws {
         let initiator = try initiator(loginCode: 24)
         if hadRecord { try write("", to: record) }
-        let failure = await #expect(throws: KernelInitiator.Failure.self) { try await initiator.connect() }
-        #expect(failure?.message.contains("--login") == true)
+        let failure = await #expect(throws: SetupError.self) { try await initiator.connect(self.login()) }
+        #expect(failure?.message.contains("rejected the login") == true)
         #expect(exists(record) == hadRecord)
     }
 
@@ -94,7 +127,7 @@ final class NodeSetupTests {
     func unavailable(missing: String) async throws {
         let initiator = try initiator()
         try FileManager.default.removeItem(atPath: root + missing)
-        let failure = await #expect(throws: KernelInitiator.Failure.self) { try await initiator.connect() }
+        let failure = await #expect(throws: SetupError.self) { try await initiator.connect(self.login()) }
         #expect(failure?.message.contains("open-iscsi is not") == true)
         #expect(!exists("/commands"))
     }

@@ -344,10 +344,19 @@ enum Samples {
         SetMemoryRequest(percent: 150), ForceQuorumRequest(reason: "n2 burnt down"),
         SetWitnessRequest(witness: .share("/srv/witness"), force: true), corosyncFiles, note,
     ]
+    private static let hostSetup = {
+        var status = HostSetupStatus(certificateFingerprint: "AB:CD", volumePath: "/srv/vms")
+        (status.consoleURL, status.initiator, status.loginProblem) = ("https://192.0.2.1:7061/", "iqn.host", "No initiator.")
+        (status.volumeByteCount, status.volumeProblem) = (1 << 30, "No space.")
+        return status
+    }()
     private static let forming: [any Described] =
         [
             membership, tokenReply, TokenRequest(), change, endedChange, createCluster, restoreCluster, clusterBackup,
-            AddNodeRequest(token: "apus1abc", validation: .skipped),
+            AddNodeRequest(token: "apus1abc", validation: .skipped, witness: .auto), hostSetup,
+            SingleServerRequest(cluster: prod, path: "/srv/vms", label: "local", byteCount: 1 << 30),
+            TargetDiscoveryRequest(portal: "192.0.2.9"), DiscoveredTargets(targets: ["iqn.test"]), TargetLogin(keptCredentials: true),
+            TargetLoginRequest(portal: "192.0.2.9", target: "iqn.test", user: "apus", secret: Secret("test-secret-123456")),
             ForceRequest(force: true), PauseNodeRequest(drain: true), ResumeNodeRequest(failback: true),
             DestroyClusterRequest(name: prod, localOnly: true, force: true),
             JoinPreparation(secret: Data([7]), founder: n1, cluster: prod), joinOffer, JoinOrder(session: Data([1])), joinState,

@@ -28,6 +28,7 @@ extension NodeService {
         add(HostPackages.routes) { $0.packages }
         add(SupportService.routes) { $0.support }
         add(MembershipService.routes) { try $0.requireCluster().membership }
+        add(SetupService.routes) { try $0.requireCluster().setup }
         add(PlacementService.routes) { try $0.requireCluster().placement }
         add(ProtectionMonitor.routes) { try $0.requireCluster().protection }
         add(PairingService.routes) { try $0.requireCluster().sites }

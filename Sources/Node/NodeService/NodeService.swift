@@ -54,6 +54,7 @@ public struct NodeService: Service {
         let failover: FailoverCoordinator
         let notifier: Notifier
         let imports: ImportService
+        let setup: SetupService
     }
 
     /// - Parameter context: Lets the node join a cluster; nil with a fixed list of nodes.
@@ -123,7 +124,8 @@ public struct NodeService: Service {
                 failover: FailoverCoordinator(
                     environment: environment, context: context, machines: machines, storage: storage, volumes: access,
                     followMigration: { [machines] in try await machines.followMigration($0) }),
-                notifier: Notifier(context: context, logger: logger), imports: try ImportService(machines: machines))
+                notifier: Notifier(context: context, logger: logger), imports: try ImportService(machines: machines),
+                setup: SetupService(environment: environment, context: context, membership: membership, volumes: volumes))
             context.delegate.use(storage, environment.gate)
             try await context.open(for: membership, machineGroup: host.machineUser.groupID, now: Date(), logger: logger)
         } else {

@@ -72,12 +72,7 @@ extension UserService {
     }
 
     public func doors() async throws(APIError) -> [ConsoleDoor] {
-        let port = context.settings.console.port
-        return peers.nodes.map { node in
-            let host = node.cluster.contains(":") ? "[\(node.cluster)]" : node.cluster
-            let configured = context.settings.console.urls?[node.name.rawValue]
-            return ConsoleDoor(node: node.name, url: configured.map { $0.hasSuffix("/") ? $0 : $0 + "/" } ?? "https://\(host):\(port)/")
-        }
+        peers.nodes.map { ConsoleDoor(node: $0.name, url: context.settings.console.url(of: $0.name, at: $0.cluster)) }
     }
 
     // MARK: Parts

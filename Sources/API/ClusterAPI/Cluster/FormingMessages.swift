@@ -54,7 +54,10 @@ public struct AddNodeRequest: Hashable, Described {
     public var token: String
     /// Validation result to record in the event log.
     public var validation: PriorValidation?
-    public init(token: String, validation: PriorValidation? = nil) {
+    /// Witness to set after the node has joined. If absent, the witness is not changed.
+    public var witness: WitnessChoice?
+    public init(token: String, validation: PriorValidation? = nil, witness: WitnessChoice? = nil) {
+        self.witness = witness
         self.token = token
         self.validation = validation
     }

@@ -24,11 +24,30 @@ extension MembershipService {
         let note = note(of: request.validation, before: "\(addition.node) was added")
         let goal = TaskGoal.member(name: addition.node, highestID: state.highestNodeID)
         return try await begin(.addNode, of: addition.node.rawValue, goal: goal) { report in
-            let sentence = try await self.drive(operation) { try await addition.run(report) }
+            var sentence = try await self.drive(operation) { try await addition.run(report) }
             await Self.remember(note, engine, by, report)
+            if let witness = request.witness { sentence += "\n" + (try await self.setWitness(witness, afterAdding: addition.node, report)) }
             guard let warning = await self.cpuWarning(about: addition.node) else { return sentence }
             await Self.remember(EventNote(node: nil, severity: .warning, cause: nil, sentence: warning), engine, by, report)
             return sentence + "\nWarning: " + warning
+        }
+    }
+
+    /// The node remains a member if this fails.
+    private func setWitness(
+        _ witness: WitnessChoice, afterAdding newcomer: NodeName, _ report: @escaping @Sendable (String) async -> Void
+    ) async throws -> String {
+        do {
+            // Only a node that is up and reachable is asked whether it sees the disk.
+            let isReady = await poll(within: .seconds(30), every: .milliseconds(200)) { () -> Bool in
+                guard await context.engine.configuration()?.node(named: newcomer)?.presence == .up else { return false }
+                return (try? await peers.client(of: newcomer, waiting: .seconds(5))?.membership()) != nil
+            }
+            guard isReady else { throw error(.timeout, "\(newcomer) did not respond within 30 s.") }
+            return try await witnessChange(SetWitnessRequest(witness: witness, force: false)).work?(report) ?? "The witness is unchanged."
+        } catch {
+            let cause = translate(error, while: "Changing the witness")
+            throw self.error(cause.code, "\(newcomer) was added, but the witness was not set. \(cause.message)")
         }
     }
 

@@ -47,7 +47,11 @@ extension MembershipService {
         } catch { throw translate(error, while: "Creating a join token") }
     }
 
-    public func createCluster(_ request: CreateClusterRequest) async throws(APIError) -> ClusterChange {
+    /// Further work within a cluster operation. It reports its steps, and returns its result as a sentence.
+    typealias Continuation = @Sendable (_ report: @escaping @Sendable (String) async -> Void) async throws -> String
+
+    /// - Parameter next: Runs in the same operation after the cluster was created.
+    func createCluster(_ request: CreateClusterRequest, then next: Continuation? = nil) async throws(APIError) -> ClusterChange {
         if let member {
             throw error(
                 .refused, "\(node) is already a member of cluster \(member.cluster). Add other nodes with `apus node add`.")
@@ -68,6 +72,7 @@ extension MembershipService {
                 request, node: node, joinHandler: joinHandler, folder: folder, founder: founder, report: report
             ).run()
             await Self.remember(note, engine, by, report)
+            if let next { return try await sentence + "\n" + next(report) }
             guard let restoration else { return sentence }
             do { return try await sentence + "\n" + restoration.run(report) } catch {
                 throw APIError(

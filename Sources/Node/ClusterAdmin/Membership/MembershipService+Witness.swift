@@ -11,15 +11,22 @@ import VMRuntime
 /// Another witness for a cluster that runs.
 extension MembershipService {
     public func setWitness(_ request: SetWitnessRequest) async throws(APIError) -> ClusterChange {
+        let (wanted, work) = try await witnessChange(request)
+        guard let work else {
+            throw error(.refused, wanted == .none ? "The cluster already has no witness." : "The \(wanted) is already the witness.")
+        }
+        return try await begin(.setWitness, of: "\(request.witness)", goal: .witness(witness: wanted), work: work)
+    }
+
+    /// Checks a request, and returns the work that replaces the witness; nil if the cluster already has that witness.
+    func witnessChange(_ request: SetWitnessRequest) async throws(APIError) -> (wanted: Witness, work: Continuation?) {
         let member = try requireMember()
         let view = try await memberView()
         guard view.standing.mayAct else {
             throw error(.refused, "\(node) cannot change the witness: its partition has no quorum. See: apus cluster status")
         }
         let wanted = try await witness(for: request, view.state)
-        guard wanted != view.state.witness.witness else {
-            throw error(.refused, wanted == .none ? "The cluster already has no witness." : "The \(wanted) is already the witness.")
-        }
+        guard wanted != view.state.witness.witness else { return (wanted, nil) }
         if !view.state.quorum.isModelAutomatic, !view.state.quorum.model.fits(wanted) {
             let model = view.state.quorum.model
             throw error(
@@ -31,9 +38,7 @@ extension MembershipService {
         let replacement = WitnessReplacement(
             wanted, force: request.force, member: member, engine: context.engine, preparation: storage, requestedBy: requester,
             operation: operation)
-        return try await begin(.setWitness, of: "\(request.witness)", goal: .witness(witness: wanted)) { report in
-            try await self.drive(operation) { try await replacement.run(report) }
-        }
+        return (wanted, { report in try await self.drive(operation) { try await replacement.run(report) } })
     }
 
     /// What the operator's choice comes to, as all nodes that are up see the disks.

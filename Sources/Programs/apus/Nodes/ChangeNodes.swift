@@ -49,6 +49,10 @@ struct AddNode: RemoteCommand {
               ssh n3 apus node token | apus node add -      hide the token from other users
             """)
     @Argument(help: "The join token from `apus node token` on the new node, or - for standard input.") var token: String?
+    @Option(
+        help: ArgumentHelp("Set the witness after the node has joined: auto, disk:ID or share:/PATH.", valueName: "witness"),
+        transform: parseWitness)
+    var witness: WitnessChoice?
     @OptionGroup var prior: PriorValidationOptions
     @OptionGroup var connection: ConnectionOptions
 
@@ -64,8 +68,8 @@ struct AddNode: RemoteCommand {
         // Validation takes minutes, so check this first. If the status is unavailable, the requests below report the reason.
         if let problem = try? await client.clusterStatus().nodeAdditionProblem { throw CommandFailure(message: problem) }
         let validation = try await prior.validate([token], asking: client, isQuiet: connection.json)
-        try await follow(
-            try await client.call(Endpoints.addNode, body: AddNodeRequest(token: token, validation: validation)), asking: client)
+        let request = AddNodeRequest(token: token, validation: validation, witness: witness)
+        try await follow(try await client.call(Endpoints.addNode, body: request), asking: client)
     }
 }
 

@@ -18,7 +18,7 @@ struct NodeCommand: AsyncParsableCommand {
         subcommands: [
             SetUpNode.self, List.self, NodeToken.self, AddNode.self, EvictNode.self, PauseNode.self, ResumeNode.self, StopNode.self,
             StartNode.self,
-            FenceNode.self, NodeFencing.self, NodeNetwork.self, ConfirmNodeOff.self,
+            FenceNode.self, NodeFencing.self, NodeNetwork.self, ConfirmNodeOff.self, NodeConsole.self,
         ])
 
     struct List: RemoteCommand {

@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import ClusterModel
 import Foundation
+import HostSetup
 import NodeClient
 
 struct SetUpNode: AsyncParsableCommand {
@@ -182,11 +183,14 @@ struct SetUpNode: AsyncParsableCommand {
         let existing = String(decoding: FileManager.default.contents(atPath: file) ?? Data(), as: UTF8.self)
         guard let portal, let target, prefersKernelInitiator(existing: existing) else { return false }
         Console.print("Logging in to \(target) with the kernel's initiator.")
+        var login = KernelInitiator.Login(portal: ISCSIAddress.withPort(portal), target: target)
+        login.requestedName = initiator
+        if let user, let secretFile { login.chap = .init(user: user, secret: .file(secretFile)) }
         do {
-            try await KernelInitiator(
-                portal: Self.withPort(portal), target: target, requestedName: initiator, user: user, secretFile: secretFile
-            ).connect()
-        } catch let failure as KernelInitiator.Failure {
+            if try await KernelInitiator().connect(login) == .keptCredentials {
+                Console.print("open-iscsi keeps its existing CHAP credentials for this target. Use iscsiadm to change them.")
+            }
+        } catch let failure as SetupError {
             let problem = "Cannot use the kernel's initiator. \(failure.message)"
             guard initiatorType == .auto, !addsSAN else {
                 throw CommandFailure(message: "\(problem)\nCorrect the problem, or use --initiator-type built-in.")
@@ -213,7 +217,7 @@ struct SetUpNode: AsyncParsableCommand {
     private func sanSection() throws -> [String] {
         guard let portal, let target else { return [] }
         var lines = [
-            "san:", "  portal: \"\(Self.withPort(portal))\"", "  target: \"\(target)\"", "  initiator: \"\(try ownInitiator())\"",
+            "san:", "  portal: \"\(ISCSIAddress.withPort(portal))\"", "  target: \"\(target)\"", "  initiator: \"\(try ownInitiator())\"",
         ]
         if let user, let secretFile { lines += ["  user: \"\(user)\"", "  secretFile: \"\(secretFile)\""] }
         return lines
@@ -226,13 +230,6 @@ struct SetUpNode: AsyncParsableCommand {
     func ownName() throws -> String {
         let given = name ?? ProcessInfo.processInfo.hostName.split(separator: ".").first.map { $0.lowercased() } ?? ""
         do { return try NodeName(given).rawValue } catch { throw CommandFailure(message: "\(error) Specify a node name with --name.") }
-    }
-
-    private static func withPort(_ portal: String) -> String {
-        // An IPv6 address has colons of its own, and stands in brackets with a port.
-        if portal.hasPrefix("[") { return portal.hasSuffix("]") ? portal + ":3260" : portal }
-        let colons = portal.count { $0 == ":" }
-        return colons == 0 ? portal + ":3260" : colons == 1 ? portal : "[\(portal)]:3260"
     }
 
     /// As open-iscsi has it, so that the array's access lists fit.

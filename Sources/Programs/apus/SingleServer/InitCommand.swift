@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import ClusterModel
 import Foundation
+import HostSetup
 import NodeClient
 
 /// `apus init`: turns a host into a single server.
@@ -77,11 +78,14 @@ struct InitCommand: AsyncParsableCommand {
             try await setup.writeSettings()
             try await server.start()
         }
-        if let name = plan.cluster { try await server.createCluster(name) }
         var hasOldVMs = false
-        if let request = plan.volume {
-            if volume == nil { try FirstVolume.createDirectory(at: request.path) }
-            hasOldVMs = try await client.call(Endpoints.addLocalVolume, body: request).volumeState == .unused
+        // A host without a cluster has no volume either.
+        if let first = plan.volume {
+            let path = volume == nil ? nil : first.path
+            try await server.setUp(SingleServerRequest(cluster: plan.cluster, path: path, label: first.label, byteCount: first.byteCount))
+            hasOldVMs = try await client.disks().contains { disk in
+                if case .clusterSharedVolume(_, first.label) = disk.content { disk.volumeState == .unused } else { false }
+            }
         }
         let url = try await client.call(Endpoints.doors).first?.url
         // This is the last step that can fail, so that a generated password is always shown.

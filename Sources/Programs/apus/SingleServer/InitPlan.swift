@@ -2,13 +2,14 @@ import ArgumentParser
 import ClusterAPI
 import ClusterModel
 import Foundation
+import HostSetup
 
 /// The remaining steps of `apus init`; nil for a completed step. Creating a plan checks the input and changes nothing.
 struct InitPlan {
     let node: NodeName
     private(set) var setup: SetUpNode?
     private(set) var cluster: ClusterName?
-    private(set) var volume: AddLocalVolumeRequest?
+    private(set) var volume: FirstVolume?
     private(set) var user: UserName?
     private(set) var warnings: [String] = []
 
@@ -37,7 +38,10 @@ struct InitPlan {
                 warnings.append("The cluster is named after this node, and you cannot rename it later. To choose a name, use --cluster.")
             }
         }
-        volume = try await FirstVolume.request(for: options, existing: state?.volumes ?? [:])
+        do {
+            volume = try await FirstVolume.plan(
+                path: options.volume, label: options.label, byteCount: options.size, existing: state?.volumes ?? [:])
+        } catch let error as SetupError { throw CommandFailure(message: error.message) }
         let users = state?.users ?? [:]
         guard options.user != nil || !users.values.contains(.administrator) else { return }
         let name = try options.user ?? UserName("admin")

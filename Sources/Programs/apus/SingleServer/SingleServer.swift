@@ -57,11 +57,11 @@ struct SingleServer {
         try await require(else: "The node service did not respond") { _ = try await client.membership() }
     }
 
-    func createCluster(_ name: ClusterName) async throws {
-        let change = try await client.call(
-            Endpoints.createCluster, body: CreateClusterRequest(name: name, nodes: [], tokens: [], witness: .none))
-        try await CreateCluster.parse([name.rawValue]).follow(change, asking: client)
-        try await waitForQuorum()
+    /// Creates the cluster and its volume.
+    func setUp(_ request: SingleServerRequest) async throws {
+        let first = try await client.call(Endpoints.setUpSingleServer, body: request)
+        let change = try await client.wait(for: first) { Console.progress("  \($0)\n") }
+        guard change.outcome == .done else { throw CommandFailure(message: change.message ?? "The operation failed.") }
     }
 
     private func waitForQuorum() async throws {

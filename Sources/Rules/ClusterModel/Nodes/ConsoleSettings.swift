@@ -15,6 +15,12 @@ public struct ConsoleSettings: Hashable, Sendable, Codable {
 
     public init() {}
 
+    /// The URL at which browsers reach a node: the configured one, or the one with this IP address.
+    public func url(of node: NodeName, at address: String) -> String {
+        if let configured = urls?[node.rawValue] { return configured.hasSuffix("/") ? configured : configured + "/" }
+        return "https://\(address.contains(":") ? "[\(address)]" : address):\(port)/"
+    }
+
     /// A file need only say what differs from the defaults.
     public init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
