@@ -4,6 +4,7 @@ import { route } from '../state/calls.js'
 import { volumesOf } from '../state/disks.js'
 import { order } from '../state/orders.js'
 import { refusal } from '../state/session.js'
+import { hasOneNode, hidesQuorum } from '../state/setup.js'
 import { counted } from '../words/numbers.js'
 import { configurationActions } from './configuration.js'
 
@@ -37,6 +38,7 @@ export const automaticBalancing = session =>
 
 /** @param {Cluster} cluster @param {MaybeSession} session @returns {Action[]} */
 export function quorumActions({ status }, session) {
+  if (hidesQuorum({ status })) return []
   const mayNot = refusal(session, 'administrator')
   const isInMaintenance = status?.witness?.condition === 'maintenance'
   return [
@@ -56,18 +58,20 @@ export function clusterActions(cluster, session) {
     [createMachine(cluster, session), validate(session), addNode(session), addVolume(session)],
     [
       ...quorumActions(cluster, session),
-      { label: 'Balance VMs…', to: pageOf('balance'), reason: refusal(session, 'operator') },
-      automaticBalancing(session),
-      { label: 'What if nodes fail…', to: pageOf('what-if') },
+      ...hasOneNode(cluster) ? [] : [
+        { label: 'Balance VMs…', to: pageOf('balance'), reason: refusal(session, 'operator') },
+        automaticBalancing(session),
+        { label: 'What if nodes fail…', to: pageOf('what-if') },
+      ],
       { label: 'Memory overcommit…', run: () => promiseMemory(status?.memoryPercent ?? 100, status?.memoryRevision), reason: mayNot },
       writeNote(session),
     ],
     configurationActions(session),
     [
-      {
+      ...hidesQuorum(cluster) ? [] : [{
         label: 'Force quorum…', run: forceQuorum, isDangerous: true,
         reason: mayNot ?? (status?.isOpen ? 'The cluster has quorum.' : undefined),
-      },
+      }],
       {
         label: 'Destroy cluster…', run: () => destroy(status?.cluster ?? ''), isDangerous: true,
         reason: mayNot ?? (machines.size ? `The cluster still has ${counted(machines.size, 'VM')}.` : undefined),

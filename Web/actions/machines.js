@@ -6,6 +6,8 @@ import { order } from '../state/orders.js'
 import { impactWarnings } from '../state/protection-impact.js'
 import { mayRunHere } from '../state/replication.js'
 import { machineRefusal, refusal } from '../state/session.js'
+import { hasOneNode } from '../state/setup.js'
+import { current } from '../state/store.js'
 import { inactiveReason } from '../words/conditions.js'
 import { counted, some } from '../words/numbers.js'
 import { copyActions } from './copies.js'
@@ -38,6 +40,7 @@ export function machineActions(machines, session) {
   const power = powerActions(machines, mayNot)
   const startable = off.filter(machine => !isTemplate(machine))
   const stopped = off.filter(machine => !isOn(machine))
+  const canMove = !hasOneNode(current().cluster)
   const query = (/** @type {string[]} */ names) => names.map(name => `machines=${encodeURIComponent(name)}`).join('&')
   return [
     isOne ? [
@@ -45,8 +48,8 @@ export function machineActions(machines, session) {
       { label: 'Open serial console', to: pageOf('machines', names[0], 'serial'), reason: mayNotIfOff },
     ] : [],
     [
-      { label: 'Migrate…', key: 'm', to: `${pageOf('move')}?${query(names)}`, reason: mayNotIfOff },
-      ...stopped.length ? [{ label: 'Move to node…', to: `${pageOf('move-stopped')}?${query(stopped.map(nameOf))}`, reason: mayNot }] : [],
+      ...canMove ? [{ label: 'Migrate…', key: 'm', to: `${pageOf('move')}?${query(names)}`, reason: mayNotIfOff }] : [],
+      ...canMove && stopped.length ? [{ label: 'Move to node…', to: `${pageOf('move-stopped')}?${query(stopped.map(nameOf))}`, reason: mayNot }] : [],
       { label: 'Start', run: () => start(startable), reason: mayNotIfOn ?? (startable.length ? undefined : 'A template cannot be started.') },
       { label: 'Shut down…', key: 's', run: () => shutDown(on), reason: mayNotIfOff },
       ...power.filter(action => !action.isDangerous),

@@ -4,6 +4,7 @@ import { Spark } from '../parts/spark.js'
 import { pageOf } from '../state/address.js'
 import { isOn, machinesByOwner, memoryOf, movesUnderWay } from '../state/machines.js'
 import { impactOf } from '../state/protection.js'
+import { hidesQuorum } from '../state/setup.js'
 import { nodeCondition } from '../words/conditions.js'
 import { counted, mebibytes, outOf, percent } from '../words/numbers.js'
 import { Impact } from './protection.js'
@@ -15,7 +16,7 @@ import { Impact } from './protection.js'
 export const ClusterPicture = ({ cluster, status }) =>
   h('ul.picture', { style: { '--nodes': status.nodes.length } },
     status.nodes.map(member => h(NodeColumn, { key: member.name, member, cluster })),
-    h(WitnessColumn, { status }))
+    !hidesQuorum(cluster) && h(WitnessColumn, { status }))
 
 /** @param {{ member: ClusterMemberLine, cluster: Cluster }} props */
 function NodeColumn({ member, cluster }) {
@@ -29,9 +30,9 @@ function NodeColumn({ member, cluster }) {
   const isOnlyNode = cluster.status?.nodes.length === 1
   const total = node.facts?.memoryTotalMiB
   const used = mebibytes(memoryOf(machines))
-  const details = [is.word, isCoordinator && 'coordinator'].filter(Boolean).join(', ')
+  const details = [is.word, isCoordinator && !isOnlyNode && 'coordinator'].filter(Boolean).join(', ')
   return h('li.voter', { className: !isPresent && 'is-away' },
-    h('div.seat', h(Sign, { name: is.sign, tone: is.tone, word: member.votes ? 'Has a vote' : 'Has no vote' })),
+    h('div.seat', h(Sign, { name: is.sign, tone: is.tone, word: hidesQuorum(cluster) ? undefined : member.votes ? 'Has a vote' : 'Has no vote' })),
     h('div',
       h('h2', h('a', { href: pageOf('nodes', name) }, name)),
       h('p.small', { className: is.tone === 'good' ? 'quiet' : is.tone }, details)),

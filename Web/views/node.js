@@ -11,6 +11,7 @@ import { complaintOf } from '../state/complaints.js'
 import { isOn, machinesByOwner, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { impactOf, problemsOfNode, protectionOf } from '../state/protection.js'
+import { hidesQuorum } from '../state/setup.js'
 import { useCluster, useStore } from '../state/store.js'
 import { good, machineCondition, nodeCondition, warning } from '../words/conditions.js'
 import { bytes, mebibytes, outOf, percent } from '../words/numbers.js'
@@ -35,7 +36,7 @@ export function Node({ name }) {
   const drain = [...cluster.tasks.values()].find(task => task.kind === 'drain' && task.subject === name && !task.outcome)
   const events = cluster.events.filter(event => event.node === member?.id)
   return h(Page, { title: name, note: is.word, actions: nodeActions(node, cluster, session), shell: 'apus node list' },
-    h(Heading, { title: is.word === 'Failed' ? `${name} has failed` : name, is, note: node.problem ?? details(node, member, is) },
+    h(Heading, { title: is.word === 'Failed' ? `${name} has failed` : name, is, note: node.problem ?? details(node, hidesQuorum(cluster) ? undefined : member, is) },
       drain && h('button.button', { onClick: () => stopDraining(name) }, 'Cancel drain')),
     problems.length > 0 && h('div.attention', h(ComplaintList, { items: problems.map(complaintOf) })),
     (!isAway || member?.state === 'isolated') && h('p.note', h(Impact, { impact: impactOf(name, cluster), isOnlyNode: cluster.status?.nodes.length === 1 })),
@@ -52,7 +53,7 @@ export function Node({ name }) {
 
 /** @param {NodeStatus} node @param {ClusterMemberLine | undefined} member @param {Condition} is */
 const details = (node, member, is) =>
-  [is.word, node.address, member?.isCoordinator && 'coordinator', member?.votes ? 'has a vote' : 'has no vote'].filter(Boolean).join(', ')
+  [is.word, node.address, ...member ? [member.isCoordinator && 'coordinator', member.votes ? 'has a vote' : 'has no vote'] : []].filter(Boolean).join(', ')
 
 /** @param {string} name */
 const stopDraining = name => order(`Resuming ${name}`, 'POST', route('nodes', name, 'resume'), { failback: false })

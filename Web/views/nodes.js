@@ -43,7 +43,7 @@ function NodeRow({ node, cluster, isChosen, choose }) {
   const load = facts && cluster.load.get(name)
   const member = cluster.status?.nodes.find(member => member.name === name)
   const machines = (machinesByOwner(cluster).get(name) ?? []).filter(machine => isOn(machine) || isIsolated(machine))
-  const parts = [member?.isCoordinator && 'coordinator', cluster.status?.witness?.holder === name && 'holds the witness']
+  const parts = [member?.isCoordinator && cluster.nodes.size > 1 && 'coordinator', cluster.status?.witness?.holder === name && 'holds the witness']
   const details = (facts && faultsOfNode(name, cluster)[0]?.message) ?? parts.filter(Boolean).join(', ')
   return h('tr',
     h('td', h('input', { type: 'radio', name: 'node', checked: isChosen, onChange: choose, 'aria-label': name })),

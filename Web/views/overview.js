@@ -8,6 +8,7 @@ import { pageOf } from '../state/address.js'
 import { aboutCapacity, useCapacity } from '../state/capacity.js'
 import { complaints } from '../state/complaints.js'
 import { volumesOf } from '../state/disks.js'
+import { hidesQuorum } from '../state/setup.js'
 import { useCluster, useStore } from '../state/store.js'
 import { good } from '../words/conditions.js'
 import { counted } from '../words/numbers.js'
@@ -31,7 +32,7 @@ export function Overview() {
     title: 'Overview', subject: `Cluster ${status.cluster}`, actions: clusterActions(cluster, session), shell: 'apus cluster status',
   },
     machines.size === 0 ? together(h(FirstSteps, { cluster }), h('h2.subhead', title))
-      : h(Heading, { title, note: status.configuration }, h('p.aside', sizes.join(', '))),
+      : h(Heading, { title, note: hidesQuorum(cluster) ? undefined : status.configuration }, h('p.aside', sizes.join(', '))),
     h(Problems, { items: toDo }),
     h(ClusterPicture, { cluster, status }),
     h(OverviewCards, { cluster }),

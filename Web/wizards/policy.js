@@ -4,7 +4,8 @@ import { heads } from '../parts/heading.js'
 import { go, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
-import { useCluster } from '../state/store.js'
+import { hasOneNode } from '../state/setup.js'
+import { current, useCluster } from '../state/store.js'
 import { Missing } from '../views/missing.js'
 import { counted } from '../words/numbers.js'
 import { drainActionOf, drainActions } from '../words/policy.js'
@@ -123,7 +124,7 @@ const Company = ({ policy, set }) => together(
     label: 'Affinity group', hint: 'VMs in the same group run on the same node.', value: policy.together ?? '',
     set: word => set({ together: word || undefined }),
   }),
-  h(ChoiceField, {
+  !hasOneNode(current().cluster) && h(ChoiceField, {
     label: 'Balancing', value: policy.isExcludedFromBalancing ? 'no' : 'yes', options: [['yes', 'Can migrate this VM'], ['no', 'Never migrates this VM']],
     set: value => set({ isExcludedFromBalancing: value === 'no' || undefined }),
   }))
