@@ -53,9 +53,11 @@ extension ConsoleTests {
         func createCluster() async throws {
             try await story { stage, browser in
                 try await stage.visit("", at: "n4")
-                try await browser.see("n4 is a standalone node")
+                try await browser.see("Set up n4")
                 try await browser.picture("no cluster")
                 try await browser.click(.link, "Create cluster…")
+                try await browser.see(row: "LUN 4", "Empty")
+                try await browser.click(.button, "Next")
                 // An invalid token blocks the step, and a valid one counts without Add.
                 try await browser.write("n5", into: "Join token")
                 try await browser.click(.button, "Next")
@@ -67,7 +69,7 @@ extension ConsoleTests {
                 try await browser.write("second", into: "Name")
                 try await browser.click(.radio, "Disk LUN 4")
                 try await browser.click(.button, "Next")
-                try await browser.see("n4 and 1 other node")
+                try await browser.see("n4 and n5")
                 try await browser.click(.button, "Create cluster")
                 try await browser.click(.link, "Open cluster", within: .seconds(90))
                 try await browser.see("Cluster second was created")

@@ -244,6 +244,10 @@ interface DestinationPlan {
 
 type DiskBus = 'virtio' | 'virtio-scsi' | 'sata' | 'pvscsi' | 'ide'
 
+interface DiscoveredTargets {
+  targets: string[]
+}
+
 interface FailureForecast {
   failedNodes: string[]  // The nodes that are assumed to fail.
   hasQuorum: boolean  // Whether the remaining nodes would have quorum.
@@ -839,6 +843,18 @@ interface SnapshotEstimate {
 type TaskResult = {} | {}[]
 
 type TestState = 'waiting' | 'running' | 'ended'
+
+interface HostSetupStatus {
+  initiator?: string
+  loginProblem?: string
+  volumeByteCount?: number
+  volumePath: string
+  volumeProblem?: string
+}
+
+interface TargetLogin {
+  keptCredentials: boolean
+}
 
 interface TokenReply {
   address: string

@@ -13,25 +13,25 @@ export function FirstSteps({ cluster: { status, nodes }, cluster }) {
   const volumes = volumesOf(cluster).map(volume => volume.label)
   return h('section',
     h(Heading, {
-      title: `Cluster ${status?.cluster} was created`, note: `${volumes.length ? 'One step remains' : 'Two steps remain'} before you can run a VM.`,
+      title: nodes.size === 1 ? `${status?.cluster} is set up` : `Cluster ${status?.cluster} was created`,
+      note: `${volumes.length ? 'One step remains' : 'Two steps remain'} before you can run a VM.`,
     }),
     h(Steps, { done: volumes.length ? 2 : 1, steps: [
-      { ...form, note: `${listed([...nodes.keys()])}${status?.witness ? ', with a witness' : ''}` },
+      {
+        title: nodes.size === 1 ? 'Set up the server' : 'Create the cluster',
+        note: `${listed([...nodes.keys()])}${status?.witness ? ', with a witness' : ''}`,
+      },
       { ...makeVolume, note: listed(volumes) || makeVolume.note },
       createMachine,
     ] }))
 }
 
-/** @typedef {{ title: string, note: string, word: string, to: string }} Step */
-export const form = {
-  title: 'Create the cluster', note: 'Combine this node with other nodes. The nodes are validated first.',
-  word: 'Create cluster…', to: pageOf('create-cluster'),
-}
-export const makeVolume = {
+/** @typedef {{ title: string, note: string, word?: string, to?: string }} Step */
+const makeVolume = {
   title: 'Create a volume', note: 'A volume stores VM disks on a LUN, on Ceph, or on the local storage of a single server.',
   word: 'Create volume…', to: pageOf('add-volume'),
 }
-export const createMachine = {
+const createMachine = {
   title: 'Create the first VM', note: 'Start from an image or with empty disks.', word: 'Create VM…', to: pageOf('create-machine'),
 }
 

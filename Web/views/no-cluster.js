@@ -1,38 +1,40 @@
 import { validate } from '../actions/cluster.js'
 import { Page } from '../frame/page.js'
-import { h, together, useState } from '../parts/element.js'
+import { h } from '../parts/element.js'
 import { Heading } from '../parts/heading.js'
+import { Icon } from '../parts/sign.js'
+import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
-import { order } from '../state/orders.js'
 import { refusal } from '../state/session.js'
 import { useStore } from '../state/store.js'
-import { moment } from '../words/times.js'
-import { Steps, createMachine, form, makeVolume } from './first-steps.js'
 
-const secondsOfWord = 3600
+const choices = [
+  {
+    title: 'Single server', icon: 'node', label: 'Set up single server…', to: pageOf('single-server'),
+    note: 'Run VMs on the local disk of this host, without failover. You can expand it into a cluster later.',
+  },
+  {
+    title: 'New cluster', icon: 'cluster', label: 'Create cluster…', to: pageOf('create-cluster'),
+    note: 'Combine this host with other hosts that share a SAN or Ceph. VMs can migrate and fail over.',
+  },
+  {
+    title: 'Join a cluster', icon: 'network', label: 'Join cluster…', to: pageOf('join-cluster'),
+    note: 'Add this host to a cluster that exists, or that you are creating on another host.',
+  },
+]
 
-/** A node that belongs to no cluster: it can form one, or be taken into one. */
+/** The first page of a node that belongs to no cluster. */
 export function NoCluster() {
   const session = useStore(state => state.session)
   const { answer: membership } = /** @type {Answer<Membership>} */ (useAnswer(route('membership')))
   const isFree = !membership || membership.state === 'free'
-  const mayNot = refusal(session, 'administrator')
+  const reason = refusal(session, 'administrator')
   return h(Page, {
-    title: session?.node ?? 'This node', note: 'Standalone node', shell: 'apus cluster create NAME',
-    actions: [[{ label: form.word, key: 'c', to: form.to, reason: mayNot }, validate(session)]],
+    title: session?.node ?? 'This node', note: 'Standalone node', shell: 'apus init',
+    actions: [[{ label: 'Connect to iSCSI SAN…', to: pageOf('connect-san'), reason }, validate(session)]],
   },
-    h(Heading, { title: `${session?.node} is a standalone node`, note: isFree ? 'Create a cluster, or add this node to an existing cluster.' : membership?.note }),
-    h(Steps, { done: 0, steps: [form, makeVolume, createMachine] }),
-    h('section',
-      h('h2.subhead', 'Join an existing cluster'),
-      h('p', 'Create a join token here. Then enter it in the web console of the cluster under ', h('b', 'Add node'), '. You can use the token only once.'),
-      h(NodeWord, { mayNot })))
-}
-
-/** @param {{ mayNot?: string }} props */
-function NodeWord({ mayNot }) {
-  const [word, setWord] = useState(/** @type {TokenReply | undefined} */ (undefined))
-  const make = async () => setWord(await order('Creating a join token', 'POST', route('membership', 'token'), { lifetimeSeconds: secondsOfWord }))
-  return h('p.row.after', word ? together(h('code', word.token), h('span.quiet', `valid until ${moment(word.expires)}`))
-    : h('button.button', { onClick: make, disabled: Boolean(mayNot), title: mayNot }, 'Create join token'))
+    h(Heading, { title: `Set up ${session?.node}`, note: isFree ? reason ?? 'Select how you want to use this host.' : membership?.note }),
+    h('ol.first-steps', choices.map(({ title, icon, note, label, to }) => h('li', { key: title },
+      h(Icon, { name: icon }),
+      h('div', h('b', title), h('br'), h('small', note), !reason && h('p.after', h('a.button.is-primary', { href: to }, label)))))))
 }

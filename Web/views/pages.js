@@ -13,6 +13,7 @@ import { PlanEditor } from '../wizards/backup-plan.js'
 import { AutomaticBalancing } from '../wizards/balancing.js'
 import { ChangeMachine } from '../wizards/change-machine.js'
 import { CloneMachine } from '../wizards/clone-machine.js'
+import { ConnectSAN } from '../wizards/connect-san.js'
 import { ConvertDisks } from '../wizards/convert-disks.js'
 import { CreateCluster } from '../wizards/create-cluster.js'
 import { CreateMachine } from '../wizards/create-machine.js'
@@ -21,6 +22,7 @@ import { Drain } from '../wizards/drain.js'
 import { EditCloudInit } from '../wizards/edit-cloud-init.js'
 import { Fencing } from '../wizards/fencing.js'
 import { ImportVMs } from '../wizards/import.js'
+import { JoinCluster } from '../wizards/join-cluster.js'
 import { Move } from '../wizards/move.js'
 import { MoveDisks } from '../wizards/move-disks.js'
 import { MoveStopped } from '../wizards/move-stopped.js'
@@ -34,6 +36,7 @@ import { Replicate } from '../wizards/replicate.js'
 import { Restore } from '../wizards/restore.js'
 import { RestoreFiles, RestoreVM } from '../wizards/restore-backup.js'
 import { OwnSecondFactor } from '../wizards/second-factor.js'
+import { SingleServer } from '../wizards/single-server.js'
 import { AddSite, CreateSiteToken, EditSite } from '../wizards/site.js'
 import { SiteFailover } from '../wizards/site-failover.js'
 import { SiteMove } from '../wizards/site-move.js'
@@ -86,6 +89,9 @@ const guarded = {
   'storage/drain': ['administrator', 'drain volumes'],
   'storage/grow': ['administrator', 'grow volumes'],
   'create-cluster': ['administrator', 'create clusters'],
+  'single-server': ['administrator', 'set up servers'],
+  'join-cluster': ['administrator', 'join clusters'],
+  'connect-san': ['administrator', 'connect hosts to a SAN'],
   'nodes/drain': ['administrator', 'drain nodes'],
   'nodes/fencing': ['administrator', 'configure fence devices'],
   'update-hosts': ['administrator', 'update hosts'],
@@ -157,6 +163,9 @@ export function pageAt([place = '', name, part], query) {
   if (place === 'reports') return name ? h(Report, { key, id: name }) : h(Reports)
   // The last page of the wizard stays when the node has become a member.
   if (session && place === 'create-cluster' && (!session.cluster || query.has('work'))) return h(CreateCluster, { node: session.node })
+  if (session && place === 'single-server' && (!session.cluster || query.has('work'))) return h(SingleServer, { node: session.node })
+  if (session && place === 'join-cluster') return h(JoinCluster, { node: session.node })
+  if (session && place === 'connect-san') return h(ConnectSAN, { node: session.node })
   if (place === 'users') {
     if (part === 'change') return h(ChangeUser, { key, name })
     return part === 'token' ? h(MakeToken, { key, name }) : h(Users)
@@ -168,7 +177,7 @@ export function pageAt([place = '', name, part], query) {
   if (place === 'second-factor') return h(OwnSecondFactor)
   if (session && !session.cluster) return h(NoCluster)
   switch (place) {
-    case '': return h(Overview)
+    case '': case 'create-cluster': case 'single-server': return h(Overview)
     case 'machines':
       if (!name) return h(Machines)
       if (part === 'change') return h(ChangeMachine, { key, name })

@@ -28,6 +28,7 @@ export function AddVolume() {
     title: 'Create volume', cancel: pageOf('storage'), steps: [
       { title: 'Disk and name', isReady: Boolean(disk && label.trim()), word: 'Create volume', next: make, show: () => together(
         h('p', 'Volumes store VM disks. All nodes can access a volume, so a VM can run on any node.'),
+        h('p', h('a.button.is-slim', { href: pageOf('connect-san') }, 'Connect to iSCSI SAN…')),
         h('p.row', 'Without a SAN:',
           h('a.button.is-slim', { href: pageOf('add-ceph-volume') }, 'Add Ceph volume…'),
           cluster.nodes.size === 1 && h('a.button.is-slim', { href: pageOf('add-local-volume') }, 'Add local volume…')),

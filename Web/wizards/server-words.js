@@ -1,4 +1,5 @@
 import { h, together, useEffect, useRef, useState } from '../parts/element.js'
+import { nodeOfToken } from '../state/setup.js'
 
 /**
  * Nodes that belong to no cluster are named by the word that each of them makes.
@@ -33,9 +34,9 @@ export function ServerWords({ words, setWords, most = Infinity }) {
     setWords(words.filter(other => other !== token))
   }
   return together(
-    h('p.quiet', 'Run ', h('code', 'apus node token'), ' on the node and enter the join token that it prints.'),
+    h('p.quiet', 'Open the web console of the other host, select ', h('b', 'Join cluster'), ', and copy its join token.'),
     added.length > 0 && h('table.is-small', h('tbody', added.map(word => h('tr', { key: word },
-      h('th', { scope: 'row' }, h('code', `${word.slice(0, 24)}…`)),
+      h('th', { scope: 'row' }, nodeOfToken(word) ?? h('code', `${word.slice(0, 24)}…`)),
       h('td.number', h('button.button.is-slim', { onClick: () => remove(word) }, 'Remove')))))),
     added.length < most && h('form.row', { onSubmit: add },
       h('input.input.join-token', {
@@ -43,5 +44,6 @@ export function ServerWords({ words, setWords, most = Infinity }) {
         ref: input, onChange: event => edit(event.target.value),
       }),
       h('button.button', { disabled: !pending }, 'Add'),
+      pending && h('span', nodeOfToken(pending)),
       problem && h('span.bad', { role: 'alert' }, problem)))
 }

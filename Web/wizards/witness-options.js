@@ -4,10 +4,10 @@ import { isEmpty } from '../state/disks.js'
 import { bytes } from '../words/numbers.js'
 
 /**
- * @param {{ witness: string, setWitness: (witness: string) => void, disks: SharedDiskStatus[] }} props
- *   witness: as in a shell: auto, none, disk:ID or share:PATH
+ * @param {{ witness: string, setWitness: (witness: string) => void, disks: SharedDiskStatus[], isExplicit?: boolean }} props
+ *   witness: as in a shell: auto, none, disk:ID or share:PATH; isExplicit: omits the automatic choice
  */
-export function WitnessOptions({ witness, setWitness, disks }) {
+export function WitnessOptions({ witness, setWitness, disks, isExplicit }) {
   const [path, setPath] = useState(witness.startsWith('share:') ? witness.slice('share:'.length) : '')
   const choices = [
     {
@@ -20,18 +20,28 @@ export function WitnessOptions({ witness, setWitness, disks }) {
       choice: `share:${path}`, title: 'File share',
       note: 'A directory that all nodes mount at the same path. The file server must not be a cluster node.',
     },
-    { choice: 'none', title: 'None', note: 'The cluster may not survive a second failure.' },
+    { choice: 'none', title: 'None', note: 'With two nodes, VMs may not fail over. A larger cluster tolerates fewer failures.' },
   ]
   const write = (/** @type {string} */ path) => {
     setPath(path)
     setWitness(`share:${path}`)
   }
   return together(
-    choices.map(({ choice, title, note }) =>
+    choices.slice(isExplicit ? 1 : 0).map(({ choice, title, note }) =>
       h(Option, { key: title, name: 'witness', isChosen: witness === choice, choose: () => setWitness(choice), note }, title)),
     witness.startsWith('share:') && h('p.after', h('label',
       'Directory path ',
       h('input.input', { value: path, placeholder: '/mnt/witness', onChange: event => write(event.target.value) }))))
+}
+
+/**
+ * A choice, for a confirmation.
+ * @param {string} witness
+ * @param {SharedDiskStatus[]} disks
+ */
+export function witnessName(witness, disks) {
+  const disk = disks.find(disk => witness === `disk:${disk.id}`)
+  return disk ? `LUN ${disk.lun}, ${bytes(disk.byteCount)}` : { auto: 'Automatic', none: 'None' }[witness] ?? witness.replace(/^share:/, 'File share ')
 }
 
 /** @param {string} witness */

@@ -9,7 +9,7 @@ struct Page: CustomStringConvertible, Sendable {
         "", "machines", "machines/web1", "machines/web1/change", "machines/web1/clone", "machines/web1/policy", "machines/web1/serial",
         "create-machine", "deleted-machines", "import", "imports", "move?machines=web1",
         "nodes", "nodes/n1", "nodes/n1/drain", "nodes/n1/fencing", "add-node", "fencing", "balance", "backups", "quorum", "storage",
-        "add-volume", "create-backup-plan", "machines/web1/backups",
+        "add-volume", "connect-san", "create-backup-plan", "machines/web1/backups",
         "add-image", "networks", "events", "reports", "validate", "users", "users/anna/change", "users/anna/token", "add-user", "receivers",
         "add-receiver", "password", "maintenance", "update-hosts", "restore", "machines/nobody",
         "create-network", "repositories", "add-repository", "machines/web1/verify",
