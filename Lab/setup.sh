@@ -23,7 +23,7 @@ ceph=(ceph-mon ceph-osd ceph-mgr ceph-common python3-rados)
 packages=(
   "${building[@]}"
   "${ceph[@]}"
-  node-qrcode-generator node-react node-react-dom novnc node-xterm fonts-clear-sans      # the console in the browser
+  libjs-marked node-qrcode-generator node-react node-react-dom novnc node-xterm fonts-clear-sans      # the console in the browser
   qemu-system-x86 qemu-block-extra qemu-utils ovmf swtpm      # machines; block-extra has the iscsi and rbd drivers
   corosync                                       # membership
   restic fuse3 rclone                            # backups of machines, and a server for them
@@ -52,7 +52,7 @@ case ${1:-} in
     packages=(
       corosync qemu-system-x86 qemu-utils tgt iproute2 procps util-linux passwd socat nftables
       busybox-static cpio lz4 xz-utils zstd syslinux syslinux-common syslinux-efi mtools dosfstools
-      node-qrcode-generator node-react node-react-dom novnc node-xterm fonts-clear-sans
+      libjs-marked node-qrcode-generator node-react node-react-dom novnc node-xterm fonts-clear-sans
     )
     [ "$1" = demo ] || packages+=("${ceph[@]}")
     ;;

@@ -24,6 +24,23 @@ struct ConsoleServerTests {
         }
     }
 
+    @Test("The manual is served without a session, from a package or a source tree", arguments: ["web/manual", "Docs"])
+    func manual(directory: String) async throws {
+        try await ConsoleStage.with { (browser) async throws in
+            let manual = "\(browser.folder)/\(directory)"
+            try FileManager.default.createDirectory(atPath: manual + "/decisions", withIntermediateDirectories: true)
+            for name in ["decisions/0001-a.md", "notes.txt", "../outside.md"] {
+                try Data("# '/web/a'".utf8).write(to: URL(filePath: "\(manual)/\(name)"))
+            }
+            let page = try await browser.ask("/manual/decisions/0001-a.md")
+            #expect(page.status == 200 && page.body == "# '/web/a'")
+            #expect(page.head.contains("text/markdown") && page.head.contains("default-src 'none'"))
+            for name in ["missing.md", "notes.txt", "decisions", "../outside.md", "%2e%2e/outside.md", "decisions/../../outside.md"] {
+                #expect(try await browser.ask("/manual/" + name, "--path-as-is").status == 404, "\(name)")
+            }
+        }
+    }
+
     @Test("Who has signed in may do what the role allows, and the history says who it was")
     func roles() async throws {
         try await ConsoleStage.with { (browser) async throws in

@@ -32,8 +32,8 @@ struct WebFiles: Sendable {
         }
         var contents: [String: [UInt8]] = [:]
         for (name, bytes) in libraries { contents["/lib/" + name] = bytes }
-        // Tests and types are for whoever works on the pages.
-        for name in Self.names(in: folder) where !name.hasPrefix("tests/") && !name.hasPrefix("types/") {
+        // Tests and types are for developers, and ``ManualFiles`` serves the manual.
+        for name in Self.names(in: folder) where !["tests/", "types/", "manual/"].contains(where: { name.hasPrefix($0) }) {
             if let bytes = Self.read(folder + "/" + name) { contents["/web/" + name] = bytes }
         }
         contents["/"] = index
@@ -99,13 +99,15 @@ struct WebFiles: Sendable {
     }
     private static func read(_ path: String) -> [UInt8]? { FileManager.default.contents(atPath: path).map { Array($0) } }
 
-    /// What Debian's packages put there. Screens need novnc, serial consoles node-xterm, keys as pictures node-qrcode-generator; the rest works without.
+    /// Reads the libraries from Debian's packages. Only React is required. VM displays need novnc, serial consoles node-xterm, QR codes
+    /// node-qrcode-generator, and the manual libjs-marked.
     static func libraries(below root: String = "/usr/share") -> [String: [UInt8]] {
         var files = [
             "react.js": read(root + "/nodejs/react/umd/react.production.min.js"),
             "react-dom.js": read(root + "/nodejs/react-dom/umd/react-dom.production.min.js"),
             "xterm.js": XTermScript.make(from: root + "/nodejs/xterm/lib"),
             "qrcode.js": read(root + "/nodejs/qrcode-generator/qrcode.js"),
+            "marked.js": read(root + "/javascript/marked/marked.umd.min.js"),
             "xterm.css": read(root + "/nodejs/xterm/lib/xterm.css"),
         ].compactMapValues(\.self)
         for name in ["ClearSans-Regular.ttf", "ClearSans-Bold.ttf"] {

@@ -43,6 +43,10 @@ final class WebPages: RouterMiddleware {
         guard request.method == .get || request.method == .head else { return nil }
         let path = request.uri.path
         if path == "/" { return index(request) }
+        if path.hasPrefix("/manual/") {
+            let file = ManualFiles(consoleDirectory: folder)[String(path.trimmingPrefix("/manual/"))]
+            return file.map { response($0, to: request, cache: "no-cache") }
+        }
         let parts = path.split(separator: "/", maxSplits: 2, omittingEmptySubsequences: true)
         guard parts.count == 3, parts[0] == "web" || parts[0] == "lib", let files = state.withLock({ $0.files }) else { return nil }
         let isCurrent = parts[1] == files.version
