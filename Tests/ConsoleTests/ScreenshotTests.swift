@@ -5,9 +5,11 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import TestSupport
 import Testing
 
-/// The overview of a cluster with a dozen VMs. With `APUS_PICTURES`, this test saves `console.png` for the README.
+/// The overview of a cluster with a dozen VMs. With `APUS_PICTURES`, this test saves `console.png` for the README. It then takes
+/// three and a half minutes and needs an idle host, because the nodes of a lab report the CPU usage of the host.
 @Suite(.enabled(if: geteuid() == 0, "The lab needs root."))
 struct ScreenshotTests {
     /// Memory in units of at most 256 MiB. The VMs alternate between the two nodes.
@@ -25,8 +27,23 @@ struct ScreenshotTests {
             let readable = "[...document.querySelectorAll('.rack a')].filter(a => a.innerText && a.scrollWidth <= a.clientWidth)"
             try await browser.wait(until: "all names are readable", "\(readable).length === 12")
             try await browser.wait(until: "the page is drawn", Page.isDrawn)
+            guard ProcessInfo.processInfo.environment["APUS_PICTURES"] != nil else { return }
+            try await waitForGraphs(stage)
             try await browser.picture("console")
         }
+    }
+
+    /// Waits until the CPU graphs have three values, of which a node adds one per minute, and both nodes show a low CPU usage.
+    private func waitForGraphs(_ stage: ConsoleStage) async throws {
+        let client = try stage.client("n1")
+        try await requireEventually(within: 200, every: 2_000, "The nodes have no CPU history.") {
+            try await client.call(Endpoints.loads).filter { $0.history.count >= 3 }.count == 2
+        }
+        let isReady = """
+            [...document.querySelectorAll('.voter .load')].filter(node => node.querySelector('.spark .under')
+                && node.innerText.match(/CPU (\\d+)/)?.[1] < 50).length === 2
+            """
+        try await stage.browser.wait(until: "both nodes have a graph and less than 50% CPU usage", isReady)
     }
 
     /// The VMs have nothing to boot, so they use almost none of their memory.
