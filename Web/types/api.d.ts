@@ -378,6 +378,7 @@ interface LoadHistory {
 
 interface MachineLoad {
   cpu: number  // Utilization of the vCPUs, from 0 to 1.
+  memoryUsedBytes?: number  // Memory that the guest reports as used, or else the host memory of the VM, up to its size. Absent from an older version.
   name: string
   readBytesPerSecond: number  // Disk read rate. With a fixed list of nodes, this value and writeBytesPerSecond are 0.
   receivedBytesPerSecond: number  // Network traffic that the guest receives.

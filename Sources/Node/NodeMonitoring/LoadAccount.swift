@@ -36,7 +36,9 @@ struct LoadAccount: Sendable {
             let name = one.definition.name
             let machine = Self.machine(one, after: self.machines[name])
             machines[name] = machine
-            return Self.load(of: one.definition, machine.counts.added, in: seconds)
+            var load = Self.load(of: one.definition, machine.counts.added, in: seconds)
+            load.memoryUsedBytes = one.usedMemoryBytes
+            return load
         }.sorted { $0.name < $1.name }
         self.machines = machines
         last = sample

@@ -46,6 +46,7 @@ struct LoadTests {
         #expect(account.load.cpu == 0.5)
         let web = try #require(account.load.machines.first)
         #expect(web.cpu == 0.5 && web.receivedBytesPerSecond == 1_500 && web.writeBytesPerSecond == 4_096 && web.sentBytesPerSecond == 0)
+        #expect(web.memoryUsedBytes == 1 << 20)
         #expect(account.machines[web.name]?.counts.totals[.receivedBytes] == 5_003_000)
     }
 

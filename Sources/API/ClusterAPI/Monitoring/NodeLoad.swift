@@ -38,6 +38,8 @@ public struct MachineLoad: Hashable, Described {
     /// Network traffic that the guest receives.
     public var receivedBytesPerSecond: UInt64
     public var sentBytesPerSecond: UInt64
+    /// Memory that the guest reports as used, or else the host memory of the VM, up to its size. Absent from an older version.
+    public var memoryUsedBytes: UInt64?
 
     public init(
         name: VMName, cpu: Double, readBytesPerSecond: UInt64, writeBytesPerSecond: UInt64, receivedBytesPerSecond: UInt64,
