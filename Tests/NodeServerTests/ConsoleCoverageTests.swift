@@ -45,7 +45,7 @@ struct ConsoleCoverageTests {
         "import list": "Imports", "import show": "Imports", "import wait": "Imports", "import cutover": "Cut over…",
         "import cancel": "Cancel import…", "import rollback": "Roll back…", "import remove": "Remove from list…",
         "import host": "Import VMs…", "import key": "authorized_keys",
-        "cluster protection": "Failure not tolerated",
+        "cluster protection": "Failure not tolerated", "cluster acknowledge": "Acknowledge…",
         "vm restart": "Restart…", "vm reset": "Reset…", "vm pause": "Pause", "vm resume": "Resume", "vm save": "Save state…",
         "vm convert-disks": "Convert disks…", "vm delete-disk": "Delete disk…", "vm move": "Move to node…",
         "vm virtio": "Switch to virtio…", "vm cancel-removal": "Cancel removal",

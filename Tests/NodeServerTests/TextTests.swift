@@ -98,6 +98,9 @@ struct TextTests {
                 == "web n1 > n2 [###############-----]  75 %  pass 2, 256 MiB left at 100 MiB/s, dirty rate 20 MiB/s, "
                 + "downtime about 121 ms, guest throttled by 20 %")
         #expect(MigrationDisplay.line(Samples.migration, width: 40).count == 40)
+        var early = Samples.migration
+        (early.progress.predictedBlackoutMilliseconds, early.order.maxBlackoutMilliseconds) = (22_000, 300)
+        #expect(MigrationDisplay.line(early, width: 200).contains("downtime about 300 ms"))
         var status = Samples.migration
         status.progress = MigrationProgress(phase: .committing)
         #expect(MigrationDisplay.line(status, width: 80) == "web n1 > n2 transferring ownership")
@@ -123,7 +126,7 @@ struct TextTests {
 
     @Test("Every phase has words of its own")
     func phases() {
-        let lines = MigrationPhase.allCases.map { MigrationText.line(MigrationProgress(phase: $0, pass: 1)) }
+        let lines = MigrationPhase.allCases.map { MigrationText.line(MigrationProgress(phase: $0, pass: 1), of: Samples.migration.order) }
         #expect(Set(lines).count == MigrationPhase.allCases.count)
     }
 }

@@ -20,7 +20,8 @@ struct SingleServerTests {
     }
 
     private var report: ProtectionReport {
-        ProtectionAssessment(of: state, forecast: state.failoverForecast(facts: [:], at: now), conditions: [:], at: now).report
+        let assessment = ProtectionAssessment(of: state, forecast: state.failoverForecast(facts: [:], at: now), conditions: [:], at: now)
+        return state.applyingAcknowledgments(to: assessment.report, facts: [:])
     }
 
     @Test("The lack of failover is stated, and is neither a problem nor a protection") func noFailover() {
@@ -31,6 +32,12 @@ struct SingleServerTests {
         #expect(report.nodes.map(\.verdict) == [.critical])
         // The node reports no condition here, and that still counts.
         #expect(report.problems.map(\.kind) == [.node])
+    }
+
+    @Test("A missing backup keeps the verdict OK, but is not called free of problems") func missingBackup() {
+        let healthy = ProtectionReport(problems: [], machines: report.machines)
+        let result = state.applyingAcknowledgments(to: healthy, facts: [:])
+        #expect(result.verdict == .ok && result.notices?.map(\.kind) == [.backup] && !result.summary.contains("No problems"))
     }
 
     @Test("One node with only shared storage still has a warning") mutating func sharedStorage() {

@@ -56,7 +56,7 @@ struct EventCodeTests {
             + ProtectionEventTests.events() + RehearsalTests.events()
             + QuarantineTests.events() + KeptProtectionTests.events() + FailoverCommitTests.events()
         events += try BackendRulesTests.events()
-        events += try PendingStartTests.events()
+        events += try PendingStartTests.events() + AcknowledgmentTests.events()
         // A cluster is created at level 1.
         #expect(
             Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue))

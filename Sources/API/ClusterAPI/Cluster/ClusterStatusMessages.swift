@@ -52,7 +52,7 @@ public struct ClusterStatusReport: Hashable, Described {
     /// Why the cluster cannot accept another node. Absent if it can.
     public var nodeAdditionProblem: String?
     public var warnings: [String]
-    /// The ``warnings`` that ``protection`` does not list as problems; nil from an older version.
+    /// The ``warnings`` that ``protection`` does not list as problems or as acknowledged; nil from an older version.
     public var otherWarnings: [String]?
     /// Whether the VMs would survive the next failure; nil from an older version.
     public var protection: ProtectionReport?

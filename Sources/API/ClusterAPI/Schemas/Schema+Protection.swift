@@ -3,6 +3,7 @@ import ClusterModel
 extension ProtectionVerdict: Described {}
 extension ProtectionProblem.Kind: Described {}
 extension ProtectionProblem: Described {}
+extension Acknowledgment: Described {}
 extension VMProtection: Described {}
 extension ProtectionStatus.State: Described {}
 extension ProtectionStatus: Described {}

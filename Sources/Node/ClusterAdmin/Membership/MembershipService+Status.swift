@@ -33,11 +33,14 @@ extension MembershipService {
         }
         report.warnings += await volumeMonitor.warnings
         report.warnings += result.problems.filter { $0.volumes != nil }.map { "\($0.message) \($0.remedy)" }
-        let hasLinkProblem = result.problems.contains { $0.kind == .clusterLink }
-        let covered = hasLinkProblem ? linkWarnings(of: view.standing, state) : []
+        let acknowledged = result.acknowledgments ?? []
+        let reported = result.problems.map(\.message) + acknowledged.map(\.message)
+        let hasLinkProblem = (result.problems.map(\.kind) + acknowledged.map(\.kind)).contains(.clusterLink)
+        let covered = Set(state.quorumWarnings).subtracting((result.notices ?? []).map(\.message))
+            .union(hasLinkProblem ? linkWarnings(of: view.standing, state) : [])
         let backups = Set(state.backupWarnings(at: now)).subtracting(state.backupWarnings(at: now, includesVMResults: false))
         report.otherWarnings = report.warnings.filter { warning in
-            !covered.contains(warning) && !backups.contains(warning) && !result.problems.contains { warning.hasPrefix($0.message) }
+            !covered.contains(warning) && !backups.contains(warning) && !reported.contains { warning.hasPrefix($0) }
         }
         // In these two fields, an empty list promises a failover.
         guard !forecast.machines.values.contains(where: { $0.outcome == .unknown }) else { return report }

@@ -28,13 +28,18 @@ package actor ProtectionMonitor: ClusterComponent {
     }
 
     /// The endpoints that this component handles.
-    package static let routes: [Route<ProtectionMonitor>] = [Route(Endpoints.protection) { monitor, _ in try await monitor.check() }]
+    package static let routes: [Route<ProtectionMonitor>] = [
+        Route(Endpoints.protection) { monitor, _ in try await monitor.check() },
+        Route(Endpoints.acknowledgeWarning) { try await $0.acknowledge($1.text("name"), reason: $1.body.reason) },
+        Route(Endpoints.withdrawAcknowledgment) { try await $0.withdrawAcknowledgment($1.text("name")) },
+    ]
 
     /// Runs until it is canceled.
     package func run() async {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.readings.run() }
             group.addTask { await self.replaceLatePolls() }
+            group.addTask { await self.expireAcknowledgments() }
             await recordEvents()
         }
     }
@@ -46,14 +51,63 @@ package actor ProtectionMonitor: ClusterComponent {
         let (view, now) = (try await memberView(), WallTime(Date()))
         guard view.standing.mayAct else { return view.state.protectionWithoutQuorum(on: node, at: now) }
         reports = AssessmentCache()
-        return reports.assess(view.state, facts: current.facts, replicas: current.replicas, at: now).assessment.report
+        let report = reports.assess(view.state, facts: current.facts, replicas: current.replicas, at: now).assessment.report
+        return view.state.applyingAcknowledgments(to: report, facts: current.facts)
+    }
+
+    private func acknowledge(_ id: String, reason: String) async throws -> ProtectionReport {
+        if let problem = Acknowledgment.problem(ofReason: reason) { throw error(.invalid, problem) }
+        try await requireQuorum(to: "acknowledge a warning")
+        // Without the existing acknowledgments, so that a repeated request replaces the reason.
+        var state = try await memberView().state
+        state.acknowledgments = nil
+        let report = await recent(in: state).report
+        guard let warning = (report.problems + (report.notices ?? [])).first(where: { $0.id == id }) else {
+            throw error(.notFound, "There is no warning with this ID. It may have ended or changed. See: apus cluster protection")
+        }
+        guard warning.canAcknowledge == true else {
+            throw error(.refused, "You can acknowledge only a warning that has no critical or unknown effect. \(warning.remedy)")
+        }
+        let added = Acknowledgment(of: warning, id: id, user: requester, reason: reason, at: WallTime(Date()))
+        try await registry.settle(.changeAcknowledgments(change: .add(acknowledgment: added)), requestedBy: requester) {
+            $0.acknowledgments?.contains(added) == true
+        }
+        return try await check()
+    }
+
+    private func withdrawAcknowledgment(_ id: String) async throws -> ProtectionReport {
+        try await requireQuorum(to: "withdraw an acknowledgment")
+        guard try await memberView().state.acknowledgments?.contains(where: { $0.id == id }) == true else {
+            throw error(.notFound, "There is no acknowledged warning with this ID. See: apus cluster protection")
+        }
+        try await registry.settle(.changeAcknowledgments(change: .withdraw(id: id)), requestedBy: requester) {
+            $0.acknowledgments?.contains { $0.id == id } != true
+        }
+        return try await check()
+    }
+
+    /// On the leader, removes the acknowledgments whose warnings are absent from two consecutive reports.
+    private func expireAcknowledgments() async {
+        var suspected: Set<String> = []
+        for await _ in ticks(every: .seconds(10)) {
+            var ended: Set<String> = []
+            if let state = await context.stateToLead(), state.acknowledgments != nil {
+                ended = state.endedAcknowledgments(in: await recent(in: state).report)
+            }
+            for id in ended.intersection(suspected).sorted() {
+                let outcome = await context.submit(.changeAcknowledgments(change: .expire(id: id)))
+                if case .applied = outcome { continue }
+                logger.warning("failed to remove an expired acknowledgment, will retry", metadata: ["reason": "\(outcome)"])
+            }
+            suspected = ended
+        }
     }
 
     /// The result for the cluster status, from recent readings.
     func recent(in state: ClusterState) async -> (report: ProtectionReport, forecast: ClusterForecast, facts: [NodeID: NodeFacts]) {
         let values = await readings.recent(for: state)
         let result = reports.assess(state, facts: values.facts, replicas: values.replicas, at: WallTime(Date()))
-        return (result.assessment.report, result.forecast, values.facts)
+        return (state.applyingAcknowledgments(to: result.assessment.report, facts: values.facts), result.forecast, values.facts)
     }
 
     /// The failover coordinator does not poll the nodes while it waits for one of them.

@@ -50,6 +50,7 @@ extension ClusterRestoration {
                 return plan
             })
         if startsMachines { failures += try await start(report) }
+        try await restoreAcknowledgments()
 
         let ids = Set(try await state().machines.values.map(\.machine.definition.id))
         let count = backup.machines.count { ids.contains($0.machine.definition.id) }

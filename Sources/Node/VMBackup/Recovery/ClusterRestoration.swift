@@ -55,6 +55,7 @@ package struct ClusterRestoration: Sendable {
         try await restorePeople()
         let plans = try await restorePlans(backup.backupPlans ?? [])
         let started = startsMachines ? try await start(report) : nil
+        try await restoreAcknowledgments()
         let sentences = try await summary(plan, started) + plans.restored + plans.missing + sites + warnings
         try await note(sentences, isComplete: plan.waiting.isEmpty && plan.left.isEmpty && plans.missing.isEmpty)
         return sentences.joined(separator: "\n")
@@ -234,6 +235,16 @@ package struct ClusterRestoration: Sendable {
         }
         for receiver in backup.receivers where state.receivers?[receiver.name] == nil {
             try await order(.setReceiver(receiver: receiver)) { $0.receivers?[receiver.name]?.receiver == receiver }
+        }
+    }
+
+    /// The last step of a restore, because an acknowledgment expires if its warning does not exist.
+    func restoreAcknowledgments() async throws {
+        let known = try await state().acknowledgments ?? []
+        for acknowledgment in backup.acknowledgments ?? [] where !known.contains(where: { $0.id == acknowledgment.id }) {
+            try await order(.changeAcknowledgments(change: .add(acknowledgment: acknowledgment))) {
+                $0.acknowledgments?.contains(acknowledgment) == true
+            }
         }
     }
 

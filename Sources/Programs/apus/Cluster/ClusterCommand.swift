@@ -22,7 +22,7 @@ struct ClusterCommand: AsyncParsableCommand {
             """,
         subcommands: [
             CreateCluster.self, ClusterStatus.self, ClusterQuorum.self, ClusterFencing.self, ClusterMemory.self, BalanceCluster.self,
-            AutoBalanceCommand.self, WhatIfCommand.self, ProtectionCommand.self, UpdateCluster.self,
+            AutoBalanceCommand.self, WhatIfCommand.self, ProtectionCommand.self, AcknowledgeCommand.self, UpdateCluster.self,
             ShutDownCluster.self, StartCluster.self, BackUpCluster.self, RestoreCluster.self, DestroyCluster.self,
         ])
 }

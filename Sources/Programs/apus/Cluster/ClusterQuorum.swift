@@ -290,7 +290,7 @@ enum ClusterText {
 
     private static func warnings(_ report: ClusterStatusReport) -> String {
         let lines =
-            (report.protection?.problems ?? []).map(ProtectionText.line)
+            ProtectionText.lines(report.protection?.problems ?? [])
             + (report.otherWarnings ?? report.warnings).map { "Warning: \($0)" }
         return lines.isEmpty ? "" : "\n\n" + lines.joined(separator: "\n")
     }

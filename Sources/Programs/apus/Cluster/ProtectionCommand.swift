@@ -11,7 +11,7 @@ struct ProtectionCommand: AsyncParsableCommand {
         discussion: """
             The command checks failover, backups, replicas and redundant links. You can use it as a plugin for Nagios, Icinga and \
             compatible systems. The exit code is 0 for OK, 1 for WARNING, 2 for CRITICAL and 3 for UNKNOWN. The verdict is also \
-            UNKNOWN if the node cannot be reached.
+            UNKNOWN if the node cannot be reached. Notices and acknowledged warnings do not affect it.
 
             EXAMPLES
               apus cluster protection
@@ -39,12 +39,29 @@ struct ProtectionCommand: AsyncParsableCommand {
 enum ProtectionText {
     static func verdict(_ report: ProtectionReport) -> String { "\(report.verdict.rawValue.uppercased()): \(report.summary)" }
 
-    static func line(_ problem: ProtectionProblem) -> String {
-        "\(problem.severity.rawValue.capitalized): \(problem.message) \(problem.remedy)"
+    /// One line for each cause, the most severe first, followed by its indented effects.
+    static func lines(_ problems: [ProtectionProblem]) -> [String] {
+        let causes = problems.filter { $0.causedBy == nil }.map { cause in
+            (cause: cause, effects: problems.filter { $0.causedBy != nil && $0.causedBy == cause.id })
+        }
+        return ProtectionVerdict.allCases.reversed().flatMap { severity in
+            causes.filter { (($0.effects + [$0.cause]).map(\.severity).max()) == severity }.flatMap { cause, effects in
+                [line(cause, label: severity.rawValue.capitalized)] + effects.map { "  \($0.message)" }
+            }
+        }
+    }
+
+    private static func line(_ problem: ProtectionProblem, label: String) -> String {
+        let id = problem.canAcknowledge == true ? problem.id.map { "[\($0)]" } : nil
+        return ["\(label):", problem.message, problem.remedy, id ?? ""].filter { !$0.isEmpty }.joined(separator: " ")
     }
 
     static func report(_ report: ProtectionReport, listsVMs: Bool, now: Date) -> String {
-        var sections = [([verdict(report)] + report.problems.map(line)).joined(separator: "\n")]
+        let notices = (report.notices ?? []).map { line($0, label: "Notice") }
+        let acknowledged = (report.acknowledgments ?? []).map {
+            "Acknowledged: \($0.message) [\($0.id)]\n  \($0.user), \(age(now.timeIntervalSince($0.acknowledgedAt.date))) ago: \($0.reason)"
+        }
+        var sections = [([verdict(report)] + lines(report.problems) + notices + acknowledged).joined(separator: "\n")]
         var impacts = Table("FAILURE OF", "RESULT")
         for impact in report.nodes + [report.witness].compactMap(\.self) { impacts.add(impact.node?.rawValue ?? "witness", impact.summary) }
         sections.append(impacts.text(none: ""))

@@ -49,13 +49,13 @@ struct MigrationDisplay {
         if let note = progress.note, note != last?.note { output.print(note) }
         output.setStatus(Self.line(status, width: Console.width - 1))
         if output == .log, (progress.phase, progress.pass, progress.note) != (last?.phase, last?.pass, last?.note) {
-            output.print("\(Units.milliseconds(progress.elapsedMilliseconds)): \(MigrationText.line(progress))")
+            output.print("\(Units.milliseconds(progress.elapsedMilliseconds)): \(MigrationText.line(progress, of: status.order))")
         }
     }
 
     static func line(_ status: MigrationStatus, width: Int) -> String {
         let head = "\(status.order.vm) \(status.source) > \(status.order.target) "
-        let words = MigrationText.line(status.progress)
+        let words = MigrationText.line(status.progress, of: status.order)
         guard let fraction = MigrationText.fraction(status.progress) else { return String((head + words).prefix(width)) }
         let cells = 20
         let full = Int((fraction * Double(cells)).rounded(.down))

@@ -57,7 +57,7 @@ enum MigrationText {
     }
 
     /// `pass 2, 318 MiB left at 112 MiB/s, dirty rate 20 MiB/s, downtime about 120 ms`.
-    static func line(_ progress: MigrationProgress) -> String {
+    static func line(_ progress: MigrationProgress, of request: MigrationOrder) -> String {
         switch progress.phase {
         case .queued: return "waiting for other migrations"
         case .preparing: return "preparing the destination"
@@ -65,8 +65,12 @@ enum MigrationText {
             var parts = [progress.phase == .postCopy ? "running on the destination" : "pass \(max(1, progress.pass))"]
             parts.append("\(Units.bytes(progress.remainingBytes)) left at \(Units.rate(progress.bytesPerSecond))")
             if progress.dirtyBytesPerSecond > 0 { parts.append("dirty rate \(Units.rate(progress.dirtyBytesPerSecond))") }
-            if let blackout = progress.predictedBlackoutMilliseconds {
-                parts.append("downtime about \(Units.milliseconds(blackout))")
+            if let blackout = progress.predictedBlackoutMilliseconds, progress.phase == .transferring {
+                // A quick migration has paused the guest already. A live migration does not switch over while it predicts more than its limit.
+                let downtime =
+                    request.kind == .quick
+                    ? progress.elapsedMilliseconds + blackout : min(blackout, Double(request.maxBlackoutMilliseconds))
+                parts.append("downtime about \(Units.milliseconds(downtime))")
             }
             if progress.throttlePercent > 0 { parts.append("guest throttled by \(progress.throttlePercent) %") }
             return parts.joined(separator: ", ")

@@ -18,6 +18,8 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
     public var memoryPercent: Int?
     /// The settings of automatic balancing; nil for the defaults.
     public var balancing: BalancingSettings?
+    /// The acknowledged warnings; nil for none.
+    public var acknowledgments: [Acknowledgment]?
     public var receivers: [NotificationReceiver]
     public var users: [ClusterUser]
     /// nil for none, and in backups of earlier versions.
@@ -53,6 +55,7 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
         fencingOrder = state.fencingOrder
         memoryPercent = state.memoryPercent
         balancing = state.balancing
+        acknowledgments = state.acknowledgments
         receivers = (state.receivers ?? [:]).values.map(\.receiver).sorted { $0.name < $1.name }
         signOn = state.signOn
         backends = state.backends?.mapValues(BackendSummary.init)

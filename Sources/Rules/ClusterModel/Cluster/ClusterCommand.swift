@@ -43,6 +43,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case recordBalancing(move: BalanceMove)
     /// Records that protections were lost or restored. From level 17 on.
     case recordProtection(change: ProtectionChange)
+    /// Adds or removes the acknowledgment of a warning. From level 23 on.
+    case changeAcknowledgments(change: AcknowledgmentChange)
     /// Changes a rehearsal schedule, or records the progress of a rehearsal. From level 19 on.
     case changeRehearsals(change: RehearsalChange)
     /// The last machine has left a draining node.
@@ -190,6 +192,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .setMemoryPromise: 6
         case .setInitiatorPorts, .changeStart: ClusterState.outcomeLevel
         case .recordProtection: ClusterState.protectionLevel
+        case .changeAcknowledgments: ClusterState.consoleLevel
         case .changeRehearsals, .changeReplication(_, .createTest(_, rehearsal: .some)): ClusterState.recoveryLevel
         case .endQuarantine: ClusterState.protectionLevel
         case .setBalancing, .recordBalancing: ClusterState.operationsLevel

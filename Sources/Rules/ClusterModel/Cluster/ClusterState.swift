@@ -68,6 +68,8 @@ public struct ClusterState: Hashable, Sendable, Codable {
     public var taskReceipts: [TaskReceipt]?
     /// The lost protections that an event has reported; nil for none. From level 17 on.
     public var protectionAlerts: [ProtectionAlert]?
+    /// The acknowledged warnings, oldest first; nil for none. From level 23 on.
+    public var acknowledgments: [Acknowledgment]?
 
     public var witness = WitnessStatus(witness: .none, condition: .present, since: WallTime(milliseconds: 0))
     public var quorum = QuorumSettings(model: .nodeMajority)

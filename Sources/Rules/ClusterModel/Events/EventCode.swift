@@ -68,6 +68,9 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case vmBalancing = "vm-balancing"
     case protectionLost = "protection-lost"
     case protectionRestored = "protection-restored"
+    case warningAcknowledged = "warning-acknowledged"
+    case acknowledgmentWithdrawn = "acknowledgment-withdrawn"
+    case acknowledgmentExpired = "acknowledgment-expired"
     case balancingSet = "balancing-set"
     case replicationConfigured = "replication-configured"
     case replicationDisabled = "replication-disabled"
@@ -171,6 +174,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
             .noted
         case .replicationRuleSet, .replicationRuleRemoved, .replicationLate, .replicationCaughtUp: .noted
         case .balancingSet, .vmBalancing, .protectionLost, .protectionRestored, .backupsEnded: .noted
+        case .warningAcknowledged, .acknowledgmentWithdrawn, .acknowledgmentExpired: .noted
         case .replicationConfigured, .replicationDisabled, .replicaCreated, .replicaFailedBack: .machineChanged
         case .replicaFailedOver, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite: .machineMoved
         case .vmDependencyRemoved: .machineChanged

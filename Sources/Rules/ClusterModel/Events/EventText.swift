@@ -126,6 +126,9 @@ struct EventText {
         // The protection may never have existed, such as failover after a second node has joined without a witness.
         case .protectionLost: "Protection is unavailable: \(f.protections)."
         case .protectionRestored: "Protection is available: \(f.protections)."
+        case .warningAcknowledged: "A warning was acknowledged: \(f.warning)"
+        case .acknowledgmentWithdrawn: "The acknowledgment of a warning was withdrawn: \(f.warning)"
+        case .acknowledgmentExpired: "An acknowledgment expired, because its warning ended or changed: \(f.warning)"
         case .vmBalancing: "Automatic balancing is migrating \(f.vm) from \(f.node) to \(f.destination)."
         case .balancingSet:
             "Automatic balancing is \(f.isTrue("enabled") ? "on" : "off"). "

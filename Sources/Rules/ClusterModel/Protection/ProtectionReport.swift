@@ -8,6 +8,10 @@ public struct ProtectionReport: Hashable, Sendable, Codable {
     public var summary: String
     /// The most severe first. One problem can affect many VMs.
     public var problems: [ProtectionProblem]
+    /// Warnings about the configuration that do not affect the verdict. Absent if there are none.
+    public var notices: [ProtectionProblem]?
+    /// The acknowledged warnings, which are not among the problems and notices. Absent if there are none.
+    public var acknowledgments: [Acknowledgment]?
     /// The effect of the failure of each node that is up.
     public var nodes: [FailureImpact] = []
     /// The effect of a witness failure; nil without a working witness.
@@ -20,20 +24,30 @@ public struct ProtectionReport: Hashable, Sendable, Codable {
         (self.verdict, self.summary, self.problems) = (verdict, summary, problems)
     }
 
-    /// Sorts the problems, and derives the verdict and the summary.
-    public init(problems: [ProtectionProblem], machines: [VMProtection]) {
+    /// Sorts the problems, and derives the verdict and the summary. Problems precede good news, so that it cannot be read as a problem.
+    public init(
+        problems: [ProtectionProblem], machines: [VMProtection], notices: [ProtectionProblem] = [], acknowledgments: [Acknowledgment] = []
+    ) {
         self.problems = problems.sorted { ($1.severity, $0.kind, $0.message) < ($0.severity, $1.kind, $1.message) }
         self.machines = machines
+        self.notices = notices.isEmpty ? nil : notices
+        self.acknowledgments = acknowledgments.isEmpty ? nil : acknowledgments
         verdict = self.problems.first?.severity ?? .ok
         func vms(_ state: ProtectionStatus.State) -> String? {
             let count = machines.count { $0.failover.state == state }
             return count == 0 ? nil : counted(count, "VM")
         }
+        func subject(_ count: Int, _ noun: String, _ singular: String, _ plural: String) -> String? {
+            count == 0 ? nil : "\(counted(count, noun)) \(count == 1 ? singular : plural)"
+        }
         let sentences: [String?] = [
             problems.first { $0.kind == .quorum && $0.severity == .critical }?.message,
-            vms(.unprotected).map { "\($0) would not fail over." }, vms(.unknown).map { "Failover is unknown for \($0)." },
-            vms(.protected).map { "\($0) would fail over." },
-            problems.count == 1 ? "1 problem found." : "\(problems.isEmpty ? "No" : String(problems.count)) problems found.",
+            subject(problems.count { $0.causedBy == nil }, "problem", "needs attention.", "need attention."),
+            subject(notices.count, "notice", "needs review.", "need review."),
+            problems.isEmpty && notices.isEmpty ? (acknowledgments.isEmpty ? "No problems found." : "No new problems found.") : nil,
+            subject(acknowledgments.count, "warning", "is acknowledged.", "are acknowledged."),
+            vms(.unprotected).map { "Failover does not work for \($0)." }, vms(.unknown).map { "Failover is unknown for \($0)." },
+            vms(.protected).map { "Failover is ready for \($0)." },
         ]
         summary = sentences.compactMap(\.self).joined(separator: " ")
     }
@@ -68,7 +82,7 @@ public struct ProtectionProblem: Hashable, Sendable, Codable {
     public var kind: Kind
     public var severity: ProtectionVerdict
     public var message: String
-    /// What the administrator can do.
+    /// What the administrator can do. Empty if the message of a notice includes it.
     public var remedy: String
     /// The node that the problem is about.
     public var node: NodeName?
@@ -76,6 +90,12 @@ public struct ProtectionProblem: Hashable, Sendable, Codable {
     public var machines: [VMName]
     /// The affected volumes, for a problem of a Ceph pool or file system.
     public var volumes: [String]?
+    /// Identifies the problem until its text or its effects change. Absent for an effect of another problem.
+    public var id: String?
+    /// The ID of the problem that causes this one. Absent if this problem is a cause.
+    public var causedBy: String?
+    /// Whether an administrator can acknowledge the problem. True only if it and all of its effects are warnings.
+    public var canAcknowledge: Bool?
 
     /// Creates a problem.
     public init(
@@ -93,7 +113,7 @@ public struct FailureImpact: Hashable, Sendable, Codable {
     public var verdict: ProtectionVerdict
     /// Absent if unknown.
     public var keepsQuorum: Bool?
-    /// A phrase such as "2 VMs would fail over".
+    /// A phrase such as "2 VMs would restart on another node".
     public var summary: String
 
     /// Creates the result for a node or the witness.

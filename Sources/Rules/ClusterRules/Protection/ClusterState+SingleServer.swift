@@ -6,10 +6,14 @@ extension ClusterState {
 
     static let singleServerTolerance = "A single server has no failover. If it fails, its VMs are down until it starts again."
 
-    /// The start of the protection summary. It keeps the verdict OK from suggesting that the VMs would survive the loss of the server.
-    func singleServerSummary(of vms: [VMProtection]) -> String {
-        let count = vms.count { $0.backup.state == .off && $0.replica.state == .off && machines[$0.name]?.replication?.role != .test }
-        return "Single server without failover."
-            + (count == 0 ? "" : " \(count) \(count == 1 ? "VM has" : "VMs have") no backup plan and no replica.")
+    /// The VMs that would be lost with the disk of a single server. The verdict OK must not suggest that they are safe.
+    func missingBackupNotice(about vms: [VMProtection]) -> ProtectionProblem? {
+        guard isSingleServer else { return nil }
+        let names = vms.filter { $0.backup.state == .off && $0.replica.state == .off && machines[$0.name]?.replication?.role != .test }
+            .map(\.name)
+        guard !names.isEmpty else { return nil }
+        return ProtectionProblem(
+            .backup, .warning, "\(names.count) \(names.count == 1 ? "VM has" : "VMs have") no backup plan and no replica.",
+            remedy: "Create a backup plan with `apus backup add PLAN --to LOCATION`.", machines: names)
     }
 }

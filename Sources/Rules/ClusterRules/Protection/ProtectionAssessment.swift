@@ -3,6 +3,7 @@ import Foundation
 
 /// The protection of a cluster that has quorum: the report for users, and the sample for events.
 public struct ProtectionAssessment: Sendable {
+    /// Includes the acknowledged warnings. See ``ClusterState/applyingAcknowledgments(to:facts:)``.
     public let report: ProtectionReport
     public let sample: AlertSample
     /// The faults that only a lack of memory causes. A migration can feign one, because the VM has memory on two nodes.
@@ -23,11 +24,12 @@ public struct ProtectionAssessment: Sendable {
             forecast.nodes[node.id].map { state.impact(of: node.name, $0) }
         }
         let witness = state.witnessImpact
+        let problems =
+            nodes.problems + vms.problems + state.backupPlanProblems + state.rehearsalProblems
+            + state.quorumProblems(impacts + [witness].compactMap(\.self))
         var report = ProtectionReport(
-            problems: nodes.problems + vms.problems + state.backupPlanProblems + state.rehearsalProblems
-                + state.quorumProblems(impacts + [witness].compactMap(\.self)), machines: vms.machines)
+            problems: state.linkingCauses(of: problems, failoverCauses: vms.failoverCauses), machines: vms.machines)
         (report.nodes, report.witness) = (impacts, witness)
-        if state.isSingleServer { report.summary = state.singleServerSummary(of: vms.machines) + " " + report.summary }
         self.report = report
 
         var sample = AlertSample()
@@ -71,7 +73,7 @@ extension ClusterState {
         guard keepsQuorum else { return result(.critical, "The cluster would lose quorum") }
         let states = forecast.machines.compactMap { vm in machines[vm.name].map { failoverProtection(of: $0, vm).state } }
         let phrases: [(ProtectionStatus.State, String)] = [
-            (.unprotected, "would not fail over"), (.unknown, "might not fail over"), (.protected, "would fail over"),
+            (.unprotected, "would not fail over"), (.unknown, "might not fail over"), (.protected, "would restart on another node"),
             (.off, "would stay down as configured"),
         ]
         let parts = phrases.compactMap { state, phrase -> String? in
@@ -100,16 +102,17 @@ extension ClusterState {
         return [false, nil].compactMap { (keepsQuorum: Bool?) in
             let names = impacts.filter { $0.keepsQuorum == keepsQuorum }.map { $0.node?.rawValue ?? "the witness" }
             guard !names.isEmpty else { return nil }
+            let subject = quorumRemedy == Self.witnessRemedy ? "The cluster has no witness, and" : "The cluster"
             return ProtectionProblem(
                 .quorum, keepsQuorum == nil ? .unknown : .warning,
-                "The cluster \(keepsQuorum == nil ? "might lose" : "loses") quorum if \(joined(names, "or")) fails.", remedy: quorumRemedy)
+                "\(subject) \(keepsQuorum == nil ? "might lose" : "loses") quorum if \(joined(names, "or")) fails.", remedy: quorumRemedy)
         }
     }
 
     var quorumRemedy: String {
         if nodes.values.contains(where: { $0.presence != .up }) { return "Bring the missing nodes back online." }
-        return witness.witness == .none
-            ? "Set a witness with `apus cluster quorum set --witness`."
-            : "Make sure that every node can use the witness. See: apus cluster quorum"
+        if witness.witness == .none { return Self.witnessRemedy }
+        return witness.condition == .maintenance
+            ? Self.witnessMaintenanceWarning : "Make sure that every node can use the witness. See: apus cluster quorum"
     }
 }

@@ -5,6 +5,7 @@ import Foundation
 struct VMFindings {
     private(set) var machines: [VMProtection] = []
     private(set) var problems: [ProtectionProblem] = []
+    private(set) var failoverCauses: [ProtectionProblem: VMForecast.Cause] = [:]
     private(set) var faults: [ProtectionAlert: String?] = [:]
     private(set) var capacityFaults: Set<ProtectionAlert> = []
     /// The state of each protection that is not off.
@@ -40,7 +41,12 @@ struct VMFindings {
                 faults[ProtectionAlert(.backup, vm: id)] = .some(result.backup.reason)
             }
         }
-        problems = groups.map { Self.problem(for: $0, $1.names, reason: $1.reason, in: state) } + state.replicationProblems
+        for (group, members) in groups {
+            let problem = Self.problem(for: group, members.names, reason: members.reason, in: state)
+            problems.append(problem)
+            failoverCauses[problem] = group.cause ?? (group.isUnknown && group.kind == .failover ? .unknown : nil)
+        }
+        problems += state.replicationProblems
     }
 
     private mutating func add(
@@ -65,7 +71,7 @@ struct VMFindings {
             return ProtectionProblem(
                 group.kind, group.isUnknown ? .unknown : .warning,
                 "The \(kind) of \(vms) \(group.isUnknown ? "has an unknown state" : "needs attention").\(detail)",
-                remedy: "See: apus \(kind) list", machines: names)
+                remedy: group.kind == .backup ? "See: apus backup list" : "See: apus replica list", machines: names)
         }
         guard owner.state != .down else {
             return ProtectionProblem(

@@ -1,6 +1,10 @@
 import ClusterModel
 
 extension ClusterState {
+    static let witnessRemedy = "Set a witness with `apus cluster quorum set --witness auto`."
+    static let witnessMaintenanceWarning =
+        "The witness is in maintenance mode. End it with `apus cluster quorum set --witness-maintenance off`."
+
     /// What an operator should know about the way this cluster counts votes. Sentences, the gravest first.
     public var quorumWarnings: [String] {
         var warnings: [String] = []
@@ -20,9 +24,9 @@ extension ClusterState {
             warnings.append(
                 nodes.count == 2 && !quorum.isDynamic
                     ? "The cluster has two nodes and no witness, so it stops if either node fails. "
-                        + "Set a witness with `apus cluster quorum set --witness`."
+                        + Self.witnessRemedy
                     : "The cluster has an even number of nodes and no witness, so it may stop if half of the nodes fail. "
-                        + "Set a witness with `apus cluster quorum set --witness`.")
+                        + Self.witnessRemedy)
         }
         if nodes.count > 1, !nodes.count.isMultiple(of: 2), witness.witness == .none, quorum.isDynamic, hasLevel(Self.isolationLevel) {
             warnings.append(
@@ -45,7 +49,7 @@ extension ClusterState {
                 warnings.append("The witness is unreachable. See `apus disk list` and the log of the storage array.")
             }
         case .maintenance:
-            warnings.append("The witness is in maintenance mode. End it with `apus cluster quorum set --witness-maintenance off`.")
+            warnings.append(Self.witnessMaintenanceWarning)
         }
         if !quorum.isDynamic, nodes.count > 2 {
             warnings.append(

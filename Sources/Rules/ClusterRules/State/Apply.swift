@@ -52,6 +52,7 @@ public func apply(
     case .setMemoryPromise(let percent): try state.setMemoryPromise(percent, at: place)
     case .setBalancing(let change): try state.setBalancing(change, at: place)
     case .recordProtection(let change): state.recordProtection(change, at: place)
+    case .changeAcknowledgments(let change): try state.changeAcknowledgments(change, at: place)
     case .changeRehearsals(let change): try state.changeRehearsals(change, at: place)
     case .recordBalancing(let move): try state.recordBalancing(move, at: place)
     case .endQuarantine(let node, let loss): try state.endQuarantine(of: node, loss: loss, at: place)
