@@ -10,7 +10,7 @@ TEST = SWIFT=$(SWIFT) Lab/test.sh
 # Debug programs are always in .build/debug. SWIFTPM_BUILD_DIR moves the release build.
 BUILD = $(or $(SWIFTPM_BUILD_DIR),.build)
 
-.PHONY: help setup build build-tests clean check format lint test test-changed test-all test-backups test-hosts qualify qualify-report storm operation-storm site-storm site-soak simulate demo lab lab-down bench bench-publish package repository docs
+.PHONY: help setup build build-tests clean check format lint test test-changed test-all test-backups test-hosts qualify qualify-report storm operation-storm site-storm site-soak simulate demo lab lab-down bench bench-publish package installer repository docs
 
 help:
 	@echo "make setup    install missing Debian packages and create the system user (root)"
@@ -35,6 +35,7 @@ help:
 	@echo "make bench    run the default benchmarks (about 20 minutes), or continue an interrupted run; ONLY=name and SKIP=name select benchmarks, RUNS=12 sets the number of pairs"
 	@echo "make bench-publish write the newest run, or RESULTS=file, to Docs/performance.md and README.md"
 	@echo "make package  build packages for this Debian release in build-packages/; DEBIAN=trixie selects another release, BIN=directory uses prebuilt programs"
+	@echo "make installer build a bootable installer image from those packages in build-installer/; ANSWERS=file makes it unattended"
 	@echo "make repository add those packages to a signed apt repository in build-repository/; SIGNING_KEY=id uses your own GnuPG key"
 	@echo "make docs     generate Docs/commands.md from the help of apus, and the API field descriptions from doc comments"
 
@@ -152,6 +153,13 @@ ifndef BIN
 endif
 	@Packaging/build.sh $(or $(BIN),$(BUILD_FOLDER)/release) $(PACKAGES)
 endif
+
+INSTALLER ?= build-installer/apus-installer.iso
+HOST_PACKAGES = $(PACKAGES)$(if $(DEBIAN),/$(DEBIAN))
+installer:
+	@Lab/setup.sh installer
+	@[ -n "$(wildcard $(HOST_PACKAGES)/apus-node_*.deb)" ] || $(MAKE) package
+	@Packaging/installer/build.sh $(HOST_PACKAGES) $(INSTALLER)
 
 REPOSITORY ?= build-repository
 repository:

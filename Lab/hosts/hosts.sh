@@ -18,6 +18,7 @@
 #   grow DISK GIB                  enlarges a LUN of the SAN to that size; the nodes do not rescan it
 #   power-off HOST                 at once, as a power cut; its disk stays
 #   power-on HOST                  and waits until it is up
+#   emulate HOST OPTION...         runs a node in the foreground with one adapter on cluster0, and with the disks of these QEMU options
 #
 # Needs root and what `make setup` installs. DEBIAN=trixie starts hosts with Debian 13. APUS_HOSTS_MEMORY is the memory of a node in MiB, 1536 unless told otherwise.
 # APUS_HOSTS_CPUS is the number of CPUs of a node (default: 1). APUS_HOSTS_LUN_MIB is the size of data1 and data2 (default: 4096).
@@ -38,7 +39,7 @@ svm_cpu=EPYC,+svm,+npt,+vme,+ibpb,+amd-ssbd,+amd-stibp,+virt-ssbd
 svm_cpu+=,-rdseed,-sha-ni,-fxsr-opt,-misalignsse,-3dnowprefetch,-osvw,-topoext,-nrip-save,-xsavec,x-force-features=on
 
 die() { echo "Lab/hosts/hosts.sh: $*" >&2; exit 1; }
-usage() { sed -n 2,24p "$0" >&2; exit 64; }
+usage() { sed -n 2,25p "$0" >&2; exit 64; }
 inside() { ip netns exec $space "$@"; }
 [[ $slowdown =~ ^[1-9]$ ]] || die "APUS_HOSTS_SLOWDOWN must be a number from 1 to 9, not \"$slowdown\""
 
@@ -179,6 +180,11 @@ boot() {
     -virtfs "local,path=$state/share,mount_tag=share,security_model=none,readonly=on" \
     -serial "file:$state/$host.log" -qmp "unix:$state/$host.qmp,server=on,wait=off" "${device[@]}" \
     || die "QEMU does not start $host; its reason stands above"
+}
+emulate() {      # HOST OPTION...
+  with_host_clock qemu-system-x86_64 -name "$1" -machine q35 -accel tcg,tb-size=1024 -cpu Nehalem -m 2048 \
+    -nodefaults -no-user-config -display none -device virtio-rng-pci -netdev "tap,id=cluster0,ifname=$1-cluster0,script=no,downscript=no" \
+    -device "virtio-net-pci,netdev=cluster0,mac=52:54:00:90:00:0$(number "$1"),romfile=" "${@:2}"
 }
 answers() { deadline=20 remote "$1" true 2>/dev/null; }
 # await HOST - until it has started all that starts with it.
@@ -378,11 +384,12 @@ command=$1; shift
 case $command:$# in
   up:*) up "$@"; exit ;;
   down:0) down; exit ;;
-  status:0 | run:[1-9]* | copy:[1-9]* | install:[1-9]* | offer:1 | cut:2 | mend:2 | split:1 | join:1 | hold:1 | let-go:1 | grow:2 | power-off:1 | power-on:1) need_up ;;
+  status:0 | emulate:[1-9]* | run:[1-9]* | copy:[1-9]* | install:[1-9]* | offer:1 | cut:2 | mend:2 | split:1 | join:1 | hold:1 | let-go:1 | grow:2 | power-off:1 | power-on:1) need_up ;;
   *) usage ;;
 esac
 case $command in
   status) status ;;
+  emulate) emulate "$@" ;;
   # --foreground lets ssh read from the terminal. A timeout of 0 means no limit.
   run) number "$1" >/dev/null; exec timeout --foreground "${deadline:-0}" ip netns exec $space ssh -F "$state/ssh" "$@" ;;
   copy) exec ip netns exec $space scp -q -r -F "$state/ssh" "$@" ;;
