@@ -8,6 +8,7 @@
 #   s3          also the servers of the S3 test: Tinyproxy, and MinIO from conda-forge, which needs micromamba
 #   compiler    only what compiles the programs
 #   package     only what builds the programs and their Debian packages
+#   installer   only what builds the installer image from those packages
 #   demo        only what `make demo` runs; ceph-demo adds Ceph
 #   node        only what a node of the lab runs; ceph-node adds Ceph
 #
@@ -61,6 +62,7 @@ case ${1:-} in
   files) packages+=(guestfish libguestfs-xfs linux-image-amd64) ;;
   s3) packages+=(tinyproxy-bin) ;;
   package) packages=("${building[@]}" build-essential debhelper lintian apt-utils gnupg) ;;
+  installer) packages=(mmdebstrap squashfs-tools xorriso dosfstools mtools cpio zstd python3) ;;
   node | ceph-node)
     packages=(
       corosync gdisk iproute2 iputils-ping kmod libiscsi7 libnbd0 libsqlite3-0 lsscsi nftables ovmf perl procps qemu-system-x86 qemu-utils
@@ -68,10 +70,10 @@ case ${1:-} in
     )
     [ "$1" = node ] || packages+=("${ceph[@]}")
     ;;
-  *) echo "make setup: \"$1\" is not a package set" >&2; sed -n 4,12p "$0" >&2; exit 64 ;;
+  *) echo "make setup: \"$1\" is not a package set" >&2; sed -n 4,13p "$0" >&2; exit 64 ;;
 esac
 # These are for systems in which nothing runs.
-case ${1:-} in compiler | package | node | ceph-node) runs=0 ;; *) runs=1 ;; esac
+case ${1:-} in compiler | package | installer | node | ceph-node) runs=0 ;; *) runs=1 ;; esac
 die() { echo "make setup: $*" >&2; exit 1; }
 
 # dpkg-query fails if it does not know one of the packages, but still lists the others.

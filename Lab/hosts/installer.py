@@ -82,9 +82,10 @@ class Host:
     def __init__(self, name: str, image: Path) -> None:
         self.name, self.image, self.address = name, image, f"10.90.0.{name[1:]}"
         self.log = self.file("log")
+        self.log.touch()
         self.position = 0
         self.options = ["-device", "VGA", "-device", "virtio-scsi-pci", "-device", "qemu-xhci",
-                        "-chardev", f"socket,id=serial,path={self.file('serial')},server=on,wait=off,logfile={self.log},logappend=on",
+                        "-chardev", f"socket,id=serial,path={self.file('serial')},server=on,wait=on",
                         "-serial", "chardev:serial", "-qmp", f"unix:{self.file('qmp')},server=on,wait=off"]
         self.decoys = [self.file("volume"), self.file("witness")]
         for decoy in self.decoys:
@@ -111,13 +112,12 @@ class Host:
         wait_for("QEMU", 60, self.file("serial").exists)
         self.serial = socket.socket(socket.AF_UNIX)
         self.serial.connect(str(self.file("serial")))
-        threading.Thread(target=self.drain, args=[self.serial], daemon=True).start()
+        threading.Thread(target=self.copy_to_log, args=[self.serial], daemon=True).start()
 
-    def drain(self, serial: socket.socket) -> None:
-        """The log has the same output, but QEMU stalls if nobody reads the socket."""
-        with contextlib.suppress(ConnectionResetError):
-            while serial.recv(65536):
-                pass
+    def copy_to_log(self, serial: socket.socket) -> None:
+        with contextlib.suppress(ConnectionResetError), self.log.open("ab", buffering=0) as log:
+            while data := serial.recv(65536):
+                log.write(data)
 
     def new_output(self) -> str:
         return self.log.read_bytes()[self.position:].decode("latin-1")
@@ -168,8 +168,11 @@ class Host:
         self.answer("IP address", f"{self.address}/24")
         self.answer("Gateway", GATEWAY)
         self.answer("DNS servers", "none")
-        for question in ("Administrator password", "Repeat the password"):
-            self.answer(question, PASSWORD)
+        for question in ("Administrator password:", "Repeat the password:"):
+            self.expect(question)
+            # The installer discards earlier input when it disables the echo.
+            time.sleep(3)
+            self.serial.sendall(f"{PASSWORD}\r".encode())
         confirmation = self.expect("ALL DATA.*?Prompt:[^>]*>")
         require(f"(QEMU HARDDISK; 34.4 GB; serial number SYSTEM-{self.name})" in confirmation, confirmation)
         require(self.file("disk").stat().st_blocks == 0, "The installer wrote to the disk before the confirmation.")

@@ -40,6 +40,7 @@ build_system() {
     $install /tmp/*.deb
     useradd --create-home --shell /bin/bash --groups sudo admin
     systemctl enable apus-host-identity.service apus-first-boot.service apus-screen.timer
+    systemctl disable rpcbind.service rpcbind.socket      # An NFSv3 mount starts it.
     rm /usr/sbin/policy-rc.d' >"$tmp/log" 2>&1 </dev/null || die "cannot install the packages: $(tail -8 "$tmp/log")"
   rm -rf "$root"/{tmp/*,var/lib/apt/lists/*,var/cache/apt/*,etc/apt/sources.list.d/*,etc/dpkg/dpkg.cfg.d/99mmdebstrap} \
     "$root"/etc/{hostname,resolv.conf,ssh/ssh_host_*,iscsi/initiatorname.iscsi,nvme/host{id,nqn}} "$root/var/lib/dbus/machine-id"

@@ -149,6 +149,8 @@ def swift_steps(
     groups: dict[str, list[str]] = defaultdict(list)
     for test in selected:
         target, suite = test.split(".")[0], test.split("/")[0]
+        if ".commandStep" in tags.get(suite, []):
+            continue
         if is_all and ".stepPerTest" in tags.get(suite, []):
             groups[test.split("(")[0]].append(test)
         elif suite in tags and (tags[suite] or "LabTesting" in targets[target].dependencies):

@@ -31,7 +31,7 @@ def plan() -> tuple[Disk, Settings, str | None]:
 def ask_action(title: str, text: str, actions: dict[str, str]) -> str:
     while True:
         try:
-            return actions[dialog.choose(title, text, list(actions))]
+            return actions[dialog.choose("Next step:", f"{title}\n\n{text}", list(actions))]
         except dialog.GoBack:
             continue  # There is no earlier question.
 
@@ -54,7 +54,8 @@ def main() -> str:
     except (InstallerError, OSError) as error:
         traceback.print_exc()
         dialog.stop_progress()
-        return ask_action("The installation failed.", f"{error}\n\nAlt+F2 opens a shell. The log is {target.LOG}.", endings)
+        return ask_action(
+            "The installation failed.", f"{error}\n\nThe log is {target.LOG}. On the screen, Alt+F2 opens a shell.", endings)
     dialog.stop_progress()
     host = f"[{settings.address.ip}]" if settings.address.version == 6 else settings.address.ip
     return finish or ask_action(

@@ -1,4 +1,5 @@
 """Dialogs through the debconf protocol of Debian's installer. The file `templates` declares them."""
+import re
 import sys
 from collections.abc import Callable
 from typing import TypeVar
@@ -79,6 +80,8 @@ def _send(command: str) -> str:
     status, _, reply = sys.stdin.readline().removesuffix("\n").partition(" ")
     if status == "30" and command == "GO":
         raise GoBack
+    if status == "1":
+        return re.sub(r"\\(.)", lambda match: "\n" if match[1] == "n" else match[1], reply)
     if status != "0":
         raise RuntimeError(f"debconf rejected {command.split()[0]}: {status} {reply}")
     return reply

@@ -52,8 +52,7 @@ def install(disk: Disk, settings: Settings) -> None:
     dialog.show_progress(0, f"Erasing {disk}")
     # The layout suits both BIOS and UEFI.
     run("sfdisk", "--lock", "--wipe", "always", "--wipe-partitions", "always", device, stdin=(
-        "label: gpt\nsize=1MiB, type=21686148-6449-6E6F-744E-656564454649\nsize=512MiB, type=uefi\n"
-        f"type=linux, name={ROOT_PARTITION_NAME}\n"))
+        "label: gpt\nsize=1MiB, type=21686148-6449-6E6F-744E-656564454649\nsize=512MiB, type=uefi\ntype=linux\n"))
     run("udevadm", "settle")
     run("mkfs.vfat", "-F", "32", efi)
     run("mkfs.ext4", "-q", "-F", "-m", "1", root)
@@ -84,21 +83,24 @@ def install(disk: Disk, settings: Settings) -> None:
     dialog.show_progress(97, "Writing the remaining data to the disk")
     shutil.copy(LOG, TARGET / "var/log")
     run("umount", "--recursive", TARGET)
+    # Only a complete installation gets the name that protects it from the next unattended installation.
+    run("sfdisk", "--lock", "--part-label", device, "3", ROOT_PARTITION_NAME)
     os.sync()
 
 
 def _copy_system() -> None:
-    command = ["timeout", "2h", "unsquashfs", "-force", "-percentage", "-dest", str(TARGET), str(MEDIUM / "apus/system.squashfs")]
-    last = ""
+    command = ["timeout", "2h", "unsquashfs", "-force", "-dest", str(TARGET), str(MEDIUM / "apus/system.squashfs")]
+    failure = ""
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as copy:
         for line in copy.stdout or []:
-            if line.strip().isdigit():
-                dialog.show_progress(5 + int(line) * 75 // 100)
+            if bar := re.search(r"^\[.* (\d+)%$", line):
+                dialog.show_progress(5 + int(bar[1]) * 75 // 100)
             elif line.strip():
-                last = line.strip()
-                print(last, file=sys.stderr)
+                print(line, end="", file=sys.stderr)
+                if re.search("error|fail", line, re.IGNORECASE):
+                    failure = failure or line.strip()
     if copy.returncode:
-        raise InstallerError(f"The system could not be copied. Check the installation medium and the disk. {last}")
+        raise InstallerError(f"The system could not be copied. Check the installation medium and the disk. {failure}")
 
 
 def _install_boot_loader(device: str) -> None:
