@@ -87,6 +87,7 @@ let package = Package(
             name: "CCorosync", path: "Sources/Clients/C/CCorosync",
             providers: [.apt(["libcfg-dev", "libcmap-dev", "libcorosync-common-dev", "libcpg-dev", "libvotequorum-dev"])]),
         .systemLibrary(name: "CCeph", path: "Sources/Clients/C/CCeph", providers: [.apt(["librados-dev", "librbd-dev"])]),
+        .systemLibrary(name: "CCrypt", path: "Sources/Clients/C/CCrypt", providers: [.apt(["libcrypt-dev"])]),
         .systemLibrary(name: "CEpoll", path: "Sources/Clients/C/CEpoll"),
         .systemLibrary(name: "CISCSI", path: "Sources/Clients/C/CISCSI", providers: [.apt(["libiscsi-dev"])]),
         .systemLibrary(name: "CMalloc", path: "Sources/Clients/C/CMalloc"),
@@ -245,7 +246,7 @@ let package = Package(
             "Node/NodeUsers",
             [
                 "ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "Membership", "NodeContext", "NodeIdentity",
-                "OpenIDConnect", "PAM", crypto, cryptoExtras, logging,
+                "OpenIDConnect", "PAM", "CCrypt", crypto, cryptoExtras, logging,
             ]),
         library(
             "Node/VMProcess",

@@ -13,6 +13,7 @@ extension UserService {
         Route(Endpoints.removeAccessToken) { try await $0.removeAccessToken($1.name("label"), of: $1.name("user")) },
         Route(Endpoints.signOn) { service, _ in try await service.signOn() },
         Route(Endpoints.setSignOn) { try await $0.setSignOn($1.body) },
+        Route(Endpoints.hashGuestPassword) { try await $0.hashGuestPassword($1.body) },
         Route(Endpoints.doors) { service, _ in try await service.doors() },
     ]
 }

@@ -26,6 +26,7 @@ extension MachineService {
         Route(Endpoints.migrations) { service, _ in try await service.migrations() },
         Route(streaming: Endpoints.followMigration) { try await $0.followMigration($1.uuid("id")) },
         Route(Endpoints.createMachine) { try await $0.createMachine($1.body) },
+        Route(Endpoints.startOutlook) { try await $0.startOutlook(for: $1.body) },
         Route(Endpoints.deleteMachine) { try await $0.deleteMachine($1.name()) },
         Route(Endpoints.changeMachine) { try await $0.changeMachine($1.name(), $1.body) },
         Route(Endpoints.restoreMachine) { try await $0.restoreMachine($1.uuid("id"), $1.body) },

@@ -60,6 +60,7 @@ struct CreateMachine: RemoteCommand {
             }
         }
         await Self.warnOfPurge(by: definition, asking: client)
+        await client.warnIfUnableToStart(definition)
         if let warning = definition.cloudInitWarning { Console.warn([warning]) }
         if detach.isSet {
             return try show(detached: await request.withPlacement { try await client.start(Endpoints.createMachine, body: $0) })

@@ -70,6 +70,7 @@ struct DeployTemplate: RemoteCommand {
             Console.warn(["No SSH key or password is set for \(list). You can log in only if the template's disk has an account."])
         }
         if let warning = created.first?.machine.definition.cloudInitWarning { Console.warn([warning]) }
+        if let first = created.first { await client.warnIfUnableToStart(first.machine.definition) }
         try show(created) {
             var table = Table("NAME", "STATE", "NODE", "STATIC ADDRESS")
             for (status, vm) in zip(created, request.vms) {

@@ -17,8 +17,14 @@ extension NodeClient {
         Console.warn((try? await call(Endpoints.protectionImpact, body: change))?.warnings)
     }
 
-    /// Shows the backup plans that a VM would leave with its new tags.
+    /// Warns if no node could start the VM. The command proceeds without the warning if the check fails, as it does on an older node.
+    func warnIfUnableToStart(_ definition: VMDefinition) async {
+        Console.warn((try? await call(Endpoints.startOutlook, body: definition))?.warning.map { [$0] })
+    }
+
+    /// Warns if no node could start the changed VM, and shows the backup plans that it would leave with its new tags.
     func warn(aboutChanging old: VMDefinition, to new: VMDefinition) async {
+        if old != new { await warnIfUnableToStart(new) }
         guard !Set(old.tags ?? []).isSubset(of: new.tags ?? []) else { return }
         await warn(about: ProtectionImpactRequest(tags: [old.name.rawValue: new.tags ?? []]))
     }

@@ -1,0 +1,25 @@
+import ClusterModel
+
+/// The password of a guest account.
+public struct GuestPasswordRequest: Hashable, Described {
+    /// 1 to 256 bytes, without control characters. The node does not store or log it.
+    public var password: Secret
+
+    public init(password: Secret) { self.password = password }
+}
+
+/// The hash of a guest password.
+public struct GuestPasswordHash: Hashable, Described, OfNoOtherMachine {
+    /// A salted hash in crypt(5) format, for `cloudInit.passwordHash`.
+    public var passwordHash: String
+
+    public init(passwordHash: String) { self.passwordHash = passwordHash }
+}
+
+/// Whether the nodes could start a VM with a proposed definition.
+public struct StartOutlook: Hashable, Described, OfNoOtherMachine {
+    /// Why no node can start the VM, and what to do. Absent if a node can start it.
+    public var warning: String?
+
+    public init(warning: String?) { self.warning = warning }
+}
