@@ -34,8 +34,29 @@ package enum IPRoute {
         }
         if result.isSuccess { return result.output }
         if result.timedOut { throw APIError(.timeout, "\(words[0]) timed out after \(timeout) s.") }
-        let reason = result.errors.split(separator: "\n").prefix(2).joined(separator: " ")
-        throw APIError(.failed, "`\(words.joined(separator: " "))` failed: \(reason)")
+        throw APIError(.failed, failure(of: words, input: input, errors: result.errors))
+    }
+
+    /// Describes a failed command in a sentence. For a batch, it describes the line that failed.
+    package static func failure(of words: [String], input: String, errors: String) -> String {
+        var step = words
+        if let line = errors.firstMatch(of: /Command failed -:(\d+)/).flatMap({ Int($0.1) }), line > 0,
+            let text = input.split(separator: "\n").dropFirst(line - 1).first
+        {
+            step = [words[0]] + text.split(separator: " ").map(String.init)
+        }
+        func value(after key: String) -> String? { step.drop { $0 != key }.dropFirst().first }
+        let reason = String(errors.split(separator: "\n").first ?? "no reason given")
+            .replacing(/^(RTNETLINK answers|Error): |\.$/, with: "")
+        let (action, device) = (step.dropFirst().drop { $0.hasPrefix("-") }.prefix(2).joined(separator: " "), value(after: "dev"))
+        if action == "link add", let name = value(after: "name") {
+            let isUnsupported = step.contains("vlan_filtering") && reason.contains("not supported")
+            let remedy = isUnsupported ? " Use a kernel with VLAN filtering for bridges, or use an existing bridge as the uplink." : ""
+            return "Cannot create the bridge \(name): \(reason).\(remedy)"
+        }
+        guard let device else { return "The command \(words[0]) failed: \(reason)." }
+        if let bridge = value(after: "master"), action == "link set" { return "Cannot add \(device) to the bridge \(bridge): \(reason)." }
+        return "Cannot configure \(action.hasPrefix("vlan") ? "the VLANs of" : "the interface") \(device): \(reason)."
     }
 
     package static func interfaces() async throws(APIError) -> [HostInterface] {

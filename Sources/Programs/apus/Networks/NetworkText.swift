@@ -10,9 +10,20 @@ enum NetworkText {
             let (network, missing) = (
                 status.network, status.nodes.filter { $0.value.bridge == nil || $0.value.isUnlinked == true }.keys.sorted()
             )
+            let available = status.nodes.keys.filter { !missing.contains($0) }.sorted()
+            let nodes =
+                if missing.isEmpty {
+                    "all"
+                } else if available.isEmpty {
+                    "none"
+                } else if available.count <= missing.count {
+                    "only \(available.joined(separator: ", "))"
+                } else {
+                    "all except \(missing.joined(separator: ", "))"
+                }
             table.add(
                 network.name.rawValue, network.uplink, network.vlan.map(String.init), network.isIsolated == true ? "yes" : nil,
-                "\(status.machines.count)", missing.isEmpty ? "all" : "all except \(missing.joined(separator: ", "))", network.note)
+                "\(status.machines.count)", nodes, network.note)
         }
         return table.text(none: none)
     }
