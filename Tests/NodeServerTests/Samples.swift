@@ -66,6 +66,16 @@ enum Samples {
     static let network = NetworkStatus(
         network: ClusterNetwork(name: NetworkName(unchecked: "office"), uplink: "bond0", vlan: 20, isIsolated: true, note: "second floor"),
         machines: [web], nodes: ["n1": NetworkReach(bridge: "apus-bond0"), "n2": NetworkReach(problem: "It has no interface bond0.")])
+    static let share = ShareStatus(
+        share: FileShare(
+            name: ShareName(unchecked: "nas"), kind: .smb, server: "nas", path: "b", use: .backups, user: "anna", domain: "HQ"),
+        directory: "/mnt/apus-shares/nas/apus-backups", usedBy: ["the witness"],
+        nodes: ["n1": ShareMount(.mounted, freeBytes: 1 << 30), "n2": ShareMount(.failed, problem: "nas does not respond.")])
+    static let devices = NodeDevices(
+        node: n1,
+        interfaces: [
+            NodeInterface(name: "eno1", kind: .adapter, master: "br0", hasLink: true, mac: "", mtu: 1_500, addresses: [], isManaged: false)
+        ], disks: [NodeDisk(path: "/dev/sda", byteCount: 1 << 30, model: "SSD", serial: "1", transport: "sata", usage: "System disk")])
     static let hostNetworkRequest = HostNetworkRequest(take: "bond0", isPlan: true)
     static let hostNetwork = HostNetworkReport(node: n1, steps: ["ip link set dev bond0 up"], networks: network.nodes)
     static let restoreFiles = RestoreFilesRequest(machine: web, at: moment, paths: ["/etc"], folder: "/root/web", fileSystem: "/dev/sdb1")
@@ -421,6 +431,8 @@ enum Samples {
             planPreview, backupSelection, keptBackup, repository, [repository], repositoryAccess, repositoryProbe, removeRepository,
             checkRepository, recoverCluster,
             verifyBackup, verification, [network], network.network, hostNetworkRequest, hostNetwork,
+            [share], ShareRequest(share: share.share, password: Secret("pw"), replaces: true), NodeShares(mounts: share.nodes), devices,
+            [devices],
             moveDisksRequest, snapshot,
             [snapshot], SnapshotEstimate(pause: .seconds(8), of: VMName(unchecked: "till")),
             snapshotRequest, image, [image],

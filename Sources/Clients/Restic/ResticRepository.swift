@@ -1,5 +1,6 @@
 public import ClusterModel
 import DiskImages
+import DurableFiles
 import Executors
 public import Foundation
 public import NBDClient
@@ -45,6 +46,9 @@ public struct ResticRepository: Sendable {
     public func create() async throws -> String {
         if RepositoryLocation(location).kind == .directory {
             let folder = location
+            if let share = ShareName(containing: folder), !share.isMounted(in: try MountTable.read()) {
+                throw ResticError("Cannot create \(folder), because the share \(share) is not mounted. See: apus share list")
+            }
             let names = try await FileCalls(about: folder).run {
                 try FileManager.default.createDirectory(
                     atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])

@@ -37,6 +37,8 @@ extension NodeService {
         add(ReplicationService.routes) { try $0.requireCluster().replication }
         add(ImportService.routes) { try $0.requireCluster().imports }
         add(NetworkService.routes) { try $0.requireCluster().networks }
+        add(ShareService.routes) { try $0.requireCluster().shares }
+        add(DeviceService.routes) { DeviceService(environment: $0.environment) }
         add(NotificationService.routes) { try $0.requireCluster().notifications }
         return routes
     }()

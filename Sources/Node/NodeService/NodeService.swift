@@ -46,6 +46,7 @@ public struct NodeService: Service {
         let backups: BackupService
         let replication: ReplicationService
         let networks: NetworkService
+        let shares: ShareService
         let notifications: NotificationService
         let placement: PlacementService
         let protection: ProtectionMonitor
@@ -115,6 +116,7 @@ public struct NodeService: Service {
             cluster = ClusterComponents(
                 membership: membership, sites: sites, users: users, backups: backups, replication: replication,
                 networks: NetworkService(environment: environment, context: context, host: networks, storage: storage, machines: machines),
+                shares: ShareService(environment: environment, context: context),
                 notifications: NotificationService(environment: environment, context: context),
                 placement: PlacementService(environment: environment, machines: machines), protection: protection,
                 condition: ConditionMonitor(environment: environment, context: context, storage: storage, volumes: access, host: host),
@@ -174,6 +176,7 @@ public struct NodeService: Service {
                     group.addTask { await cluster.membership.run() }
                     group.addTask { await cluster.users.run() }
                     group.addTask { await cluster.sites.run() }
+                    group.addTask { await cluster.shares.run() }
                     group.addTask { await cluster.backups.run() }
                     group.addTask { await cluster.imports.run() }
                     group.addTask { await cluster.replication.run() }

@@ -57,6 +57,7 @@ struct EventCodeTests {
             + QuarantineTests.events() + KeptProtectionTests.events() + FailoverCommitTests.events()
         events += try BackendRulesTests.events()
         events += try PendingStartTests.events() + AcknowledgmentTests.events()
+        events += try ShareTests.events()
         // A cluster is created at level 1.
         #expect(
             Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue))

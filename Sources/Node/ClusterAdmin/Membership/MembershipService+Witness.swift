@@ -48,7 +48,8 @@ extension MembershipService {
         if case .disk(let id) = request.witness, let problem = state.witnessProblem(of: id) { throw error(.refused, problem) }
         var views = [FormationRules.DiskView(node: node, disks: [])]
         switch request.witness {
-        case .none, .share: break
+        case .none: break
+        case .share(let path): if let problem = state.witnessProblem(ofDirectory: path) { throw error(.refused, problem) }
         case .auto, .disk:
             do { views[0].disks = try await machines.disks().filter { $0.backend == nil } } catch { views[0].problem = error.message }
             let replies = await peers.askAll { (peer) async throws(APIError) in try await peer.waiting(.seconds(15)).disks() }

@@ -153,6 +153,10 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case setNetwork(network: ClusterNetwork)
     /// Only while no machine has it. From level 8 on.
     case removeNetwork(network: NetworkName)
+    /// Adds a file share, or replaces the one with that name. From level 23 on.
+    case setShare(record: ShareRecord)
+    /// Rejected while the share stores the witness or a backup repository. From level 23 on.
+    case removeShare(share: ShareName)
     /// From level 15 on.
     case changeReplication(vm: UUID, change: ReplicationChange)
     /// From level 15 on.
@@ -200,6 +204,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .setSignOn(let provider): provider?.scopes == nil ? 7 : 12
         case .confirmUser: 12
         case .setNetwork, .removeNetwork: 8
+        case .setShare, .removeShare: ClusterState.consoleLevel
         case .changeVolume(.addBackend), .changeVolume(.updateImage), .changeVolume(.removeBackend): ClusterState.backendLevel
         case .changeVolume(.moveLocalDisk), .changeLeases(.beginDiscard), .changeLeases(.endDiscard): ClusterState.outcomeLevel
         case .changeVolume: ClusterState.volumeLevel

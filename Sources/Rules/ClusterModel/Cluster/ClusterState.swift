@@ -39,6 +39,8 @@ public struct ClusterState: Hashable, Sendable, Codable {
 
     /// nil while there has never been one.
     public var machineNetworks: [NetworkName: ClusterNetwork]?
+    /// The file shares that every node mounts; nil until the first one. From level 23 on.
+    public var shares: [ShareName: ShareRecord]?
     /// nil until the first pairing. From level 15 on.
     public var sites: SiteSettings?
     /// Sorted by tag; nil for none. From level 15 on.

@@ -50,6 +50,8 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case imageRemoved = "image-removed"
     case networkSet = "network-set"
     case networkRemoved = "network-removed"
+    case shareSet = "share-set"
+    case shareRemoved = "share-removed"
     case siteTokenCreated = "site-token-created"
     case sitePaired = "site-paired"
     case siteChanged = "site-changed"
@@ -169,6 +171,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
             .updateStarted, .updateCompleted, .updateFailed, .nodeUpdated:
             .noted
         case .memoryOvercommitSet: .memoryChanged
+        case .shareSet, .shareRemoved: .noted
         case .rehearsalScheduled, .rehearsalRemoved, .rehearsalStarted, .rehearsalPassed, .rehearsalFailed, .rehearsalAborted,
             .rehearsalOverdue:
             .noted

@@ -93,6 +93,8 @@ struct EventText {
         case .siteRevoked: "Site \(f.site) revoked its pairing with this cluster. Replication has stopped."
         case .siteKeyAccepted: "Site \(f.site) renewed its key. Its previous key is no longer accepted."
         case .networkRemoved: "Network \(f.network) was removed."
+        case .shareSet: "Share \(f.share) was configured: \(f.source)."
+        case .shareRemoved: "Share \(f.share) was removed."
         case .vmCreated: "\(f.vm) was created on \(f.node)."
         case .vmUndeleted: "\(f.vm) was undeleted on \(f.node).\(macAddresses)"
         case .vmDeleted: "\(f.vm) was deleted."

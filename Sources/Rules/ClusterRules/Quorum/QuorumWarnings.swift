@@ -38,9 +38,11 @@ extension ClusterState {
                 "An odd number of nodes plus a witness gives an even number of votes, and a tie has no quorum. Use Node Majority.")
         }
         if case .fileShare = witness.witness {
+            let isManaged = witnessShare.flatMap { shares?[$0] } != nil
             warnings.append(
-                "A file share witness depends on its server, which must not be a cluster node. Mount the share without caching "
-                    + "(NFS: noac,lookupcache=none; SMB: cache=none). Prefer a witness disk if you have shared storage.")
+                "A file share witness depends on its server, which must not be a cluster node. "
+                    + (isManaged ? "" : "Mount the share without caching (NFS: noac,lookupcache=none; SMB: cache=none). ")
+                    + "Prefer a witness disk if you have shared storage.")
         }
         switch witness.condition {
         case .present: break

@@ -116,6 +116,8 @@ public func apply(
     case .endUpdate(let problem): try state.endUpdate(problem, at: place)
     case .setNetwork(let network): try state.setNetwork(network, at: place)
     case .removeNetwork(let name): try state.removeNetwork(name, at: place)
+    case .setShare(let record): try state.setShare(record, at: place)
+    case .removeShare(let name): try state.removeShare(name, at: place)
     case .changeReplicas(let batch): try state.changeReplicas(batch, at: place)
     case .changeReplication(let id, let change): try state.changeReplication(change, of: id, at: place)
     case .changeSites(let change): try state.changeSites(change, at: place)

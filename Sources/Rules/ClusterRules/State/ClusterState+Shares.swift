@@ -1,0 +1,64 @@
+import ClusterModel
+import Foundation
+
+/// File shares that every node mounts.
+extension ClusterState {
+    mutating func setShare(_ record: ShareRecord, at place: CommandPlace) throws(CommandRejection) {
+        if let problem = record.problem { throw .invalidSetting(problem) }
+        let share = record.share
+        var all = shares ?? [:]
+        if let former = all[share.name]?.share {
+            if former.use != share.use, let user = users(ofShare: share.name).first {
+                throw .invalidSetting("Cannot change the use of share \(share.name), because it stores \(user). Add another share.")
+            }
+            // The nodes do not remount at the same time, so two of them could each hold a different witness.
+            if former.source != share.source, witnessShare == share.name {
+                throw .invalidSetting(
+                    "Cannot change the location of share \(share.name) while it stores the witness. Change the witness first.")
+            }
+        } else if all.count >= FileShare.limit {
+            throw .invalidSetting("A cluster can have at most \(FileShare.limit) shares. Remove one first.")
+        }
+        var saved = record
+        saved.generation = (all[share.name]?.generation ?? 0) + 1
+        all[share.name] = saved
+        shares = all
+        recordEvent(.shareSet, with: ["share": share.name.rawValue, "source": share.source], at: place)
+    }
+
+    mutating func removeShare(_ name: ShareName, at place: CommandPlace) throws(CommandRejection) {
+        guard shares?[name] != nil else { throw .invalidSetting("Share \(name) does not exist. See: apus share list") }
+        if let user = users(ofShare: name).first {
+            let remedy = witnessShare == name ? "Change the witness first." : "Remove the repository first. Its backups are kept."
+            throw .invalidSetting("Cannot remove share \(name), because it stores \(user). \(remedy)")
+        }
+        shares?[name] = nil
+        recordEvent(.shareRemoved, with: ["share": name.rawValue], at: place)
+    }
+
+    /// The share that contains the witness; nil if the witness is elsewhere.
+    public var witnessShare: ShareName? {
+        if case .fileShare(let path) = witness.witness { ShareName(containing: path) } else { nil }
+    }
+
+    /// What the cluster stores on a share, such as "the witness" and "the backup repository PATH".
+    public func users(ofShare name: ShareName) -> [String] {
+        (witnessShare == name ? ["the witness"] : [])
+            + (backups?.locations ?? []).filter { ShareName(containing: $0) == name }.map { "the backup repository \($0)" }
+    }
+
+    /// The directory of a share that forms propose for its use. Clusters can share a repository, but not a witness.
+    public func directory(on share: FileShare) -> String {
+        switch share.use {
+        case .backups: "\(share.name.mountPoint)/apus-backups"
+        case .witness: "\(share.name.mountPoint)/apus-witness-\(identity?.id.uuidString.prefix(8).lowercased() ?? "")"
+        }
+    }
+
+    /// Why a directory cannot be the witness; nil if it can, or if it is not on a share of the cluster.
+    public func witnessProblem(ofDirectory path: String) -> String? {
+        guard let name = ShareName(containing: path), shares?[name]?.share.use == .backups else { return nil }
+        return
+            "Share \(name) is mounted with caching, which is unsafe for a witness. Add a share for the witness. It can use the same export."
+    }
+}
