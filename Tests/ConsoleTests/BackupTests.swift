@@ -55,7 +55,7 @@ extension ConsoleTests {
                 try await browser.click(.button, "Start check")
                 try await browser.see("Repository check failed", within: .seconds(90))
                 try await browser.picture("damaged repository")
-                try await stage.open("machines/web1")
+                try await stage.open("machines/web1/backups")
                 try await browser.see(row: "nightly", "Damaged")
 
                 try await stage.open("repositories")
@@ -73,7 +73,7 @@ extension ConsoleTests {
             .enabled(if: access("/usr/bin/guestfish", X_OK) == 0, "Needs guestfish, which `make test-all` installs."))
         func files() async throws {
             try await withPlan(guest: .linux) { stage, browser in
-                try await stage.open("machines/web1")
+                try await stage.open("machines/web1/backups")
                 try await browser.click(.link, "Restore files")
                 try await browser.write("/syslinux.cfg", into: "Paths in the guest")
                 try await browser.write("/dev/sda1", into: "File system")
@@ -239,6 +239,7 @@ extension ConsoleTests {
             let name = VMName(unchecked: "recovered")
             try await stage.open("machines/web1")
             try await browser.see(row: "Backup", "The newest good backup is")
+            try await stage.open("machines/web1/backups")
             try await browser.see(row: id, "nightly")
             try await browser.click(.link, "Restore VM")
             try await browser.see("This restore uses backup \(id) of web1")

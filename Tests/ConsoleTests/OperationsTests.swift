@@ -17,6 +17,7 @@ extension ConsoleTests {
                 try await stage.visit("machines/daily")
                 try await browser.click(.link, "Convert disks…")
                 try await browser.click(.button, "Convert to thin")
+                try await browser.click(.link, "Hardware")
                 try await browser.see(row: "root", "thin")
                 try await browser.click(.button, "Start")
                 try await browser.click(.button, "Pause")
@@ -34,6 +35,7 @@ extension ConsoleTests {
                 try await waitForTask("Restarting daily", stage)
                 try await browser.see("Running on")
 
+                try await browser.click(.link, "Snapshots")
                 try await browser.click(.button, "Take snapshot…")
                 try await browser.write("Not valid!", into: "Name")
                 try await browser.write("Before the <b>update</b>", into: "Description")
@@ -74,6 +76,7 @@ extension ConsoleTests {
                 try await browser.write("500", into: "Disk root (IOPS)")
                 try await browser.picture("limits")
                 try await browser.click(.button, "Save")
+                try await browser.click(.link, "Hardware")
                 try await browser.see("Limit: 500 IOPS")
                 try await browser.click(.link, "High availability…")
                 try await browser.choose("ldap", from: "Start after")

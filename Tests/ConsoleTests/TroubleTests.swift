@@ -106,7 +106,7 @@ extension ConsoleTests {
                 let client = try stage.client("n1")
                 let definition = VMDefinition.sample("thin1", disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: true)])
                 _ = try await client.createMachine(CreateMachineRequest(definition: definition))
-                try await stage.visit("machines/thin1")
+                try await stage.visit("machines/thin1/snapshots")
                 try await browser.click(.button, "Take snapshot…")
                 try await browser.write("before", into: "Name")
                 try await browser.click(.button, "Take snapshot")

@@ -42,6 +42,22 @@ export function machineActions(machines, session) {
   const stopped = off.filter(machine => !isOn(machine))
   const canMove = !hasOneNode(current().cluster)
   const query = (/** @type {string[]} */ names) => names.map(name => `machines=${encodeURIComponent(name)}`).join('&')
+  /** @type {Action[]} */
+  const edits = [
+    { label: 'Edit settings…', key: 'e', to: pageOf('machines', names[0], 'change'), reason: mayNot ?? unknownReason },
+    { label: 'Edit cloud-init…', to: pageOf('machines', names[0], 'cloud-init'), reason: mayNot ?? unknownReason },
+  ]
+  const clone = { label: 'Clone…', to: pageOf('machines', names[0], 'clone'), reason: mayNotHere ?? unknownReason }
+  const moves = canMove && stopped.length
+    ? [{ label: 'Move to node…', to: `${pageOf('move-stopped')}?${query(stopped.map(nameOf))}`, reason: mayNot }] : []
+  const copies = isOne ? copyActions(machines[0], session).map(action => ({ ...action, reason: action.reason ?? unknownReason })) : []
+  const deletion = {
+    label: 'Delete…', run: () => remove(machines), isDangerous: true,
+    reason: mayNotHere ?? (on.length ? 'Running VMs cannot be deleted.' : unknownReason),
+  }
+  if (isOne && isTemplate(machines[0])) {
+    return [templateActions(machines[0], mayNotHere ?? unknownReason), [...edits, clone, ...moves], copies, [deletion]]
+  }
   return [
     isOne ? [
       { label: 'Open console', key: 'o', to: pageOf('machines', names[0], 'screen'), reason: mayNotIfOff ?? screenReason(machines[0]) },
@@ -49,27 +65,23 @@ export function machineActions(machines, session) {
     ] : [],
     [
       ...canMove ? [{ label: 'Migrate…', key: 'm', to: `${pageOf('move')}?${query(names)}`, reason: mayNotIfOff }] : [],
-      ...canMove && stopped.length ? [{ label: 'Move to node…', to: `${pageOf('move-stopped')}?${query(stopped.map(nameOf))}`, reason: mayNot }] : [],
+      ...moves,
       { label: 'Start', run: () => start(startable), reason: mayNotIfOn ?? (startable.length ? undefined : 'A template cannot be started.') },
       { label: 'Shut down…', key: 's', run: () => shutDown(on), reason: mayNotIfOff },
       ...power.filter(action => !action.isDangerous),
     ],
     isOne ? [
-      { label: 'Edit settings…', key: 'e', to: pageOf('machines', names[0], 'change'), reason: mayNot ?? unknownReason },
-      { label: 'Edit cloud-init…', to: pageOf('machines', names[0], 'cloud-init'), reason: mayNot ?? unknownReason },
+      ...edits,
       { label: 'High availability…', key: 'w', to: pageOf('machines', names[0], 'policy'), reason: mayNotHere },
       ...virtioActions(machines[0], mayNot ?? unknownReason),
-      { label: 'Clone…', to: pageOf('machines', names[0], 'clone'), reason: mayNotHere ?? unknownReason },
+      clone,
       ...templateActions(machines[0], mayNotHere ?? unknownReason),
     ] : [],
-    isOne ? copyActions(machines[0], session).map(action => ({ ...action, reason: action.reason ?? unknownReason })) : [],
+    copies,
     [
       ...power.filter(action => action.isDangerous),
       { label: 'Power off…', run: () => turnOff([...on, ...hung]), isDangerous: true, reason: hung.length ? mayNot : mayNotIfOff },
-      {
-        label: 'Delete…', run: () => remove(machines), isDangerous: true,
-        reason: mayNotHere ?? (on.length ? 'Running VMs cannot be deleted.' : unknownReason),
-      },
+      deletion,
     ],
   ]
 }

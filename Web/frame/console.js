@@ -2,6 +2,7 @@ import { h, useEffect, useState } from '../parts/element.js'
 import { QuestionDialog } from '../parts/question.js'
 import { useAddress } from '../state/address.js'
 import { useStore } from '../state/store.js'
+import { Manual } from '../views/manual.js'
 import { pageAt } from '../views/pages.js'
 import { SignInOver, SignInPage } from '../views/sign-in.js'
 import { ContextMenu } from './context-menu.js'
@@ -14,6 +15,7 @@ import { Tree } from './tree.js'
 /** Everything in the window. */
 export function Console() {
   const session = useStore(state => state.session)
+  if (useAddress().parts[0] === 'manual') return h(Manual)
   return session === undefined ? null : session ? h(Frame) : h(SignInPage)
 }
 

@@ -1,4 +1,5 @@
 import { h, together, useEffect } from '../parts/element.js'
+import { HelpLink } from '../parts/help-link.js'
 import { useNow } from '../parts/now.js'
 import { Sign } from '../parts/sign.js'
 import { hereAt } from '../state/address.js'
@@ -10,11 +11,13 @@ import { offer } from './commands.js'
 /**
  * What is selected, and at the right what can be done with it.
  * @param {{
- *   title: string, subject?: string, note?: string, actions: Action[][], shell?: string, isFull?: boolean, children?: ReactNode
+ *   title: string, subject?: string, note?: string, actions: Action[][], shell?: string, isFull?: boolean, help?: string,
+ *   children?: ReactNode
  * }} props
- *   subject: what the actions are about, when it is not the page; shell: the command that shows the same
+ *   subject: what the actions are about, when it is not the page; shell: the command that shows the same;
+ *   help: the topic of the help link, if the address does not determine it
  */
-export function Page({ title, subject = title, note, actions, shell, isFull, children }) {
+export function Page({ title, subject = title, note, actions, shell, isFull, help, children }) {
   const isLive = useStore(state => state.connection.isLive)
   useTitle(title)
   useEffect(() => offer(isLive ? actions.flat() : []))
@@ -22,7 +25,8 @@ export function Page({ title, subject = title, note, actions, shell, isFull, chi
   return together(
     h('main.page', { id: 'page', tabIndex: -1, className: isFull && 'is-full' },
       !isLive && h(Disconnected),
-      children),
+      children,
+      h(HelpLink, { topic: help })),
     h('aside.actions', { id: 'actions', 'aria-label': 'Actions' },
       h('h2', subject),
       isLive && note && h('p', note),

@@ -1,5 +1,9 @@
+import { generalBackupActions } from '../actions/backups.js'
 import { clusterActions } from '../actions/cluster.js'
+import { addImage } from '../actions/images.js'
+import { importVMs } from '../actions/imports.js'
 import { machineActions } from '../actions/machines.js'
+import { createNetwork } from '../actions/networks.js'
 import { nodeActions } from '../actions/nodes.js'
 import { h, useEffect, useId, useMemo, useState } from '../parts/element.js'
 import { useDialog } from '../parts/question.js'
@@ -8,7 +12,7 @@ import { eventsAbout, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { volumesOf } from '../state/disks.js'
 import { nameOf, sortedMachines } from '../state/machines.js'
-import { addressesOf, matchesAction, search } from '../state/search.js'
+import { addressesOf, matchesAction, matchesLabel, search } from '../state/search.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { allTags } from '../state/tags.js'
@@ -31,9 +35,10 @@ export function Palette({ close }) {
   const [at, setAt] = useState(0)
   const dialog = useDialog()
   const list = useId()
-  const { answer: images } = /** @type {Answer<ImageStatus[]>} */ (
-    useAnswer(session?.cluster && !refusal(session, 'reader') ? route('images') : undefined))
-  const hits = useMemo(() => find(text, cluster, session, images), [text, cluster, session, images])
+  const seesCluster = session?.cluster && !refusal(session, 'reader')
+  const { answer: images } = /** @type {Answer<ImageStatus[]>} */ (useAnswer(seesCluster ? route('images') : undefined))
+  const { answer: networks } = /** @type {Answer<NetworkStatus[]>} */ (useAnswer(seesCluster ? route('cluster', 'networks') : undefined))
+  const hits = useMemo(() => find(text, cluster, session, images, networks), [text, cluster, session, images, networks])
   const chosen = Math.min(at, hits.length - 1)
   useEffect(() => { document.getElementById(`${list}-${chosen}`)?.scrollIntoView({ block: 'nearest' }) }, [chosen])
   /** @param {Hit | undefined} hit */
@@ -54,7 +59,7 @@ export function Palette({ close }) {
       event.preventDefault()
     } },
     h('input.input', {
-      type: 'search', role: 'combobox', value: text, autoComplete: 'off', placeholder: 'VM, node, IP address, tag, volume, image, page or action',
+      type: 'search', role: 'combobox', value: text, autoComplete: 'off', placeholder: 'VM, node, IP address, tag, volume, network, image, page or action',
       'aria-label': 'Search or run a command', 'aria-expanded': true, 'aria-controls': list,
       'aria-activedescendant': hits[chosen] && `${list}-${chosen}`,
       onChange: event => { setText(event.target.value); setAt(0) },
@@ -76,10 +81,12 @@ export function Palette({ close }) {
 const pages = [
   { label: 'Overview', icon: 'cluster', to: pageOf() },
   { label: 'VMs', icon: 'machine', to: pageOf('machines'), isForSome: true },
+  { label: 'Templates', icon: 'machine', to: `${pageOf('machines')}?state=template`, isForSome: true },
   { label: 'Deleted VMs', icon: 'machine', to: pageOf('deleted-machines'), isForSome: true },
   { label: 'Imports', icon: 'machine', to: pageOf('imports') },
   { label: 'Nodes', icon: 'node', to: pageOf('nodes') },
   { label: 'Storage', icon: 'storage', to: pageOf('storage') },
+  { label: 'Images', icon: 'image', to: pageOf('images') },
   { label: 'Networks', icon: 'network', to: pageOf('networks') },
   { label: 'Validation reports', icon: 'report', to: pageOf('reports') },
   { label: 'Tasks', icon: 'tasks', to: pageOf('tasks'), isForSome: true },
@@ -91,19 +98,40 @@ const pages = [
   { label: 'Notifications', icon: 'receiver', to: pageOf('receivers'), role: 'administrator' },
   { label: 'Audit log', icon: 'tasks', to: pageOf('audit'), role: 'administrator' },
   { label: 'Users', icon: 'user', to: pageOf('users'), role: 'administrator' },
+  { label: 'Manual', icon: 'help', to: pageOf('manual'), isForSome: true },
 ]
 
-/** @param {string} text @param {Cluster} cluster @param {State['session']} session @param {ImageStatus[]} images @returns {Hit[]} */
-function find(text, cluster, session, images = []) {
+/**
+ * The actions that the palette offers on every page. They only open a form. Otherwise "start" and Enter would start witness maintenance.
+ * @param {Cluster} cluster
+ * @param {State['session']} session
+ * @returns {Action[]}
+ */
+const globalActions = (cluster, session) => [
+  ...clusterActions(cluster, session).flat().filter(action => action.to),
+  importVMs(cluster, session), addImage(session), createNetwork(session), ...generalBackupActions(session).filter(({ label }) => label.endsWith('…')),
+  { label: 'Add user…', to: pageOf('add-user'), reason: refusal(session, 'administrator') },
+]
+
+/**
+ * @param {string} text
+ * @param {Cluster} cluster
+ * @param {State['session']} session
+ * @param {ImageStatus[]} images
+ * @param {NetworkStatus[]} networks
+ * @returns {Hit[]}
+ */
+function find(text, cluster, session, images = [], networks = []) {
   const wanted = text.trim().toLowerCase()
-  const fits = (/** @type {string} */ label) => label.toLowerCase().includes(wanted)
-  const machines = wanted ? search(wanted, sortedMachines(cluster), nameOf, addressesOf).slice(0, shownOfEach) : []
+  const fits = (/** @type {string} */ label) => matchesLabel(wanted, label)
+  const machines = !wanted ? []
+    : search(wanted, sortedMachines(cluster), nameOf, addressesOf, ({ machine }) => machine.definition.description).slice(0, shownOfEach)
   const seesCluster = Boolean(wanted && session?.cluster && !session.seesSomeMachines)
-  // Other pages offer only the cluster actions that open a page. Otherwise "start" and Enter would start witness maintenance.
-  const commands = [...offered(), ...wanted && session?.cluster ? clusterActions(cluster, session).flat().filter(action => action.to) : []]
+  const networkNames = search(wanted, networks, ({ network }) => network.name, () => [], ({ network }) => network.note).map(({ network }) => network.name)
+  const commands = [...offered(), ...wanted && session?.cluster ? globalActions(cluster, session) : []]
     .filter((action, index, all) => !action.reason && fits(action.label) && all.findIndex(({ label }) => label === action.label) === index)
   /** @param {string} group @param {string} icon @param {string[]} names @param {(name: string) => string} page @returns {Hit[]} */
-  const links = (group, icon, names, page) => names.filter(name => wanted && fits(name)).slice(0, shownOfEach)
+  const links = (group, icon, names, page) => names.slice(0, wanted ? shownOfEach : 0)
     .map(label => ({ group, label, mark: h(Icon, { name: icon }), action: { label, to: page(label) } }))
   const nodes = session?.seesSomeMachines ? []
     : search(wanted, [...cluster.nodes.values()], node => node.name, node => [node.address]).slice(0, shownOfEach)
@@ -111,9 +139,10 @@ function find(text, cluster, session, images = []) {
     ...machines.map(machine =>
       place('VMs', nameOf(machine), machineCondition(machine), pageOf('machines', nameOf(machine)), machine.owner)),
     ...nodes.map(node => place('Nodes', node.name, nodeCondition(node, cluster), pageOf('nodes', node.name))),
-    ...links('Tags', 'machine', allTags(sortedMachines(cluster)), tag => `${pageOf('machines')}?tag=${encodeURIComponent(tag)}`),
-    ...links('Volumes', 'storage', seesCluster ? volumesOf(cluster).map(volume => volume.label) : [], label => pageOf('storage', label)),
-    ...links('Images', 'storage', images.map(image => image.name), () => pageOf('storage')),
+    ...links('Tags', 'machine', allTags(sortedMachines(cluster)).filter(fits), tag => `${pageOf('machines')}?tag=${encodeURIComponent(tag)}`),
+    ...links('Volumes', 'storage', seesCluster ? volumesOf(cluster).map(volume => volume.label).filter(fits) : [], label => pageOf('storage', label)),
+    ...links('Networks', 'network', networkNames, () => pageOf('networks')),
+    ...links('Images', 'image', images.map(image => image.name).filter(fits), () => pageOf('images')),
     ...commands.slice(0, shownOfEach).map(asAction),
     ...pages.filter(page => fits(page.label) && !(page.isForSome ? machineRefusal : refusal)(session, page.role ?? 'reader')).map(({ icon, isForSome, ...action }) =>
       ({ group: 'Pages', label: action.label, mark: h(Icon, { name: icon }), action })),
@@ -144,13 +173,15 @@ function matchingActions(terms, cluster, session) {
     // If no action is available, the results show the reasons.
     return (hits.some(isAvailable) ? hits.filter(isAvailable) : hits).slice(0, actionsShown)
   }
+  /** @type {Hit[]} */
   const hits = []
   for (const machine of sortedMachines(cluster)) {
     hits.push(...vmHits(machine).filter(isAvailable))
     if (hits.length >= actionsShown) break
   }
   // A node that the search does not name offers only forms. Otherwise "pause" and Enter would pause the first node.
-  return [...hits, ...nodes.flatMap(nodeHits).filter(hit => isAvailable(hit) && hit.action.to)].slice(0, actionsShown)
+  hits.push(...nodes.flatMap(nodeHits).filter(hit => isAvailable(hit) && hit.action.to))
+  return (hits.length ? hits : sortedMachines(cluster).slice(0, 3).flatMap(vmHits)).slice(0, actionsShown)
 }
 
 /** @param {string} group @param {string} label @param {Condition} is @param {string} to @param {string} [node] @returns {Hit} */

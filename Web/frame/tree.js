@@ -2,7 +2,7 @@ import { h } from '../parts/element.js'
 import { ConditionSign, Icon } from '../parts/sign.js'
 import { pageOf, useAddress, withQuery } from '../state/address.js'
 import { volumesOf } from '../state/disks.js'
-import { isMoving } from '../state/machines.js'
+import { isMoving, isTemplate } from '../state/machines.js'
 import { needsAttention } from '../state/protection.js'
 import { refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
@@ -32,6 +32,7 @@ export function Tree() {
     item(pageOf('machines'), 'All VMs', count(machines.length)),
     item(`${pageOf('machines')}?state=attention`, 'Needs attention', count(machines.filter(machine => needsAttention(machine, cluster)).length)),
     item(`${pageOf('machines')}?state=moving`, 'Migrating', count(machines.filter(isMoving).length)),
+    item(`${pageOf('machines')}?state=template`, 'Templates', count(machines.filter(isTemplate).length)),
   ]
   if (session.seesSomeMachines) return h('nav.tree', { 'aria-label': 'Cluster' }, h('ul',
     h(Branch, { icon: 'machine', label: 'Your VMs' }, ofMachines),
@@ -52,6 +53,7 @@ export function Tree() {
     h(Branch, { icon: 'storage', label: 'Storage' },
       volumes.map(volume => item(pageOf('storage', volume.label), volume.label, count(percent(volume.usedPart)))),
       item(pageOf('storage'), 'All disks', count(cluster.disks.size))),
+    leaf(pageOf('images'), 'image', 'Images'),
     leaf(pageOf('networks'), 'network', 'Networks'),
     leaf(pageOf('reports'), 'report', 'Validation reports'),
     leaf(pageOf('tasks'), 'tasks', 'Tasks'),

@@ -27,3 +27,16 @@ export function timeTicks(start, end) {
     if (time >= start) ticks.push(time)
   }
 }
+
+/**
+ * The time range on which a usage history opens. It is the shortest range that includes all data of the last day. Without such data,
+ * it is the shortest range that includes the newest value.
+ * @param {LoadHistory[]} histories of the last day and of the longest range
+ * @param {number[]} ranges in hours, shortest first
+ */
+export function fittingHours(histories, ranges) {
+  const [day, longest] = histories.map(({ curves, stepSeconds }) =>
+    curves.flatMap(({ values }) => values.flatMap((value, index) => value < 0 ? [] : (values.length - index) * stepSeconds / 3600)))
+  const age = day.length ? Math.max(...day) : longest.length ? Math.min(...longest) : 0
+  return ranges.find(hours => hours >= age) ?? ranges[ranges.length - 1]
+}

@@ -8,6 +8,12 @@ export const nameOf = machine => machine.machine.definition.name
 export const isTemplate = machine => machine.machine.definition.isTemplate === true
 
 /**
+ * Whether the VM is stopped. A template has that state, but does not count as stopped.
+ * @param {VMStatus} machine
+ */
+export const isStopped = machine => machine.state === 'stopped' && !isTemplate(machine)
+
+/**
  * Whether its firmware refuses what Microsoft signs today, and nobody has agreed yet that this changes.
  * @param {VMStatus} machine
  */

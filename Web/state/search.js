@@ -4,6 +4,8 @@ import { guestAddresses } from './machines.js'
 const synonyms = {
   'Shut down…': 'stop shutdown', 'Power off…': 'stop poweroff kill', 'Restart…': 'reboot', 'Migrate…': 'move', 'Back up…': 'backup',
   'Delete…': 'remove', 'Open console': 'display screen vnc', 'Drain…': 'evacuate maintenance', 'Evict…': 'remove',
+  'Take snapshot…': 'checkpoint create', 'Add image…': 'upload iso images', 'Create network…': 'add new vlan switch', 'Add user…': 'create new account',
+  'Create VM…': 'add new', Images: 'iso upload', Manual: 'help documentation',
 }
 
 /**
@@ -17,6 +19,13 @@ export const matchesAction = (terms, name, label) =>
   terms.every(term => name.includes(term) || ` ${label.toLowerCase()} ${synonyms[label] ?? ''}`.includes(` ${term}`))
 
 /**
+ * Whether a search matches the label of an action or a page, or its synonyms.
+ * @param {string} text in lowercase
+ * @param {string} label
+ */
+export const matchesLabel = (text, label) => label.toLowerCase().includes(text) || matchesAction(text.split(/\s+/), '', label)
+
+/**
  * The reported and the configured IP addresses of a VM, and its MAC addresses.
  * @param {VMStatus} machine
  */
@@ -26,15 +35,17 @@ export const addressesOf = machine => [
 ]
 
 /**
- * Finds items by a part of their name or by the start of an address. Exact matches come first.
+ * Finds items by a part of their name or by the start of an address, and then by their description. Exact matches come first.
  * @template Item
  * @param {string} text in lowercase
  * @param {Item[]} items
  * @param {(item: Item) => string} nameOf
  * @param {(item: Item) => string[]} addressesOf
+ * @param {(item: Item) => string | undefined} [descriptionOf]
  */
-export function search(text, items, nameOf, addressesOf) {
+export function search(text, items, nameOf, addressesOf, descriptionOf = () => undefined) {
   const keysOf = (/** @type {Item} */ item) => /[.:]/.test(text) ? [nameOf(item), ...addressesOf(item)] : [nameOf(item)]
   const matches = items.filter(item => nameOf(item).includes(text) || keysOf(item).some(key => key.startsWith(text)))
-  return [...new Set([...matches.filter(item => keysOf(item).includes(text)), ...matches])]
+  const described = items.filter(item => descriptionOf(item)?.toLowerCase().includes(text))
+  return [...new Set([...matches.filter(item => keysOf(item).includes(text)), ...matches, ...described])]
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { nameOf } from '../state/machines.js'
-import { addressesOf, matchesAction, search } from '../state/search.js'
+import { addressesOf, matchesAction, matchesLabel, search } from '../state/search.js'
 
 test('Actions match by label or synonym, in any order of the terms', () => {
   const labels = ['Start', 'Restart…', 'Shut down…', 'Power off…', 'Drain…']
@@ -25,4 +25,18 @@ test('Among 1,000 VMs, the exact name or address is the first result', () => {
   for (const text of ['vm1', '10.0.0.1', '2001:db8::1', '52:54:00:00:00:01']) assert.equal(find(text)[0], 'vm1', text)
   assert.equal(find('10.0.1.').length, 256)
   assert.deepEqual(find('2001'), [])
+})
+
+test('Common terms find actions and pages', () => {
+  const labels = ['Add image…', 'Images', 'Create network…', 'Add user…', 'Take snapshot…', 'Restore VM…', 'Restart…']
+  const cases = {
+    'create network': ['Create network…'], 'add user': ['Add user…'], checkpoint: ['Take snapshot…'], restore: ['Restore VM…'],
+    upload: ['Add image…', 'Images'], iso: ['Add image…', 'Images'], image: ['Add image…', 'Images'],
+  }
+  for (const [text, expected] of Object.entries(cases)) assert.deepEqual(labels.filter(label => matchesLabel(text, label)), expected, text)
+})
+
+test('Matches in a description follow the matches in a name', () => {
+  const items = [{ name: 'db1', description: 'For the Shop' }, { name: 'shop' }, { name: 'dns' }]
+  assert.deepEqual(search('shop', items, item => item.name, () => [], item => item.description), [items[1], items[0]])
 })

@@ -47,3 +47,22 @@ declare function qrcode(version: 0, correction: 'M'): {
   getModuleCount(): number
   isDark(row: number, column: number): boolean
 }
+
+/** marked 4: a Markdown parser. The console uses only its lexer, which creates no HTML. */
+declare const marked: { lexer(text: string): MarkdownToken[] }
+
+/** A block or an inline part of a Markdown page. Each type has only its own fields. */
+interface MarkdownToken {
+  type: string
+  raw: string
+  text: string
+  tokens?: MarkdownToken[]
+  depth: number  // heading
+  href: string  // link, image
+  ordered: boolean  // list
+  start: number | ''
+  items: MarkdownToken[]
+  header: MarkdownToken[]  // table
+  rows: MarkdownToken[][]
+  align: (string | null)[]
+}

@@ -1,7 +1,7 @@
 import { Curve } from '../parts/curve.js'
 import { h, together, useState } from '../parts/element.js'
 import { useNow } from '../parts/now.js'
-import { axisTop } from '../state/axes.js'
+import { axisTop, fittingHours } from '../state/axes.js'
 import { route, useAnswer } from '../state/calls.js'
 import { bandwidth, bytes, percent } from '../words/numbers.js'
 
@@ -20,22 +20,31 @@ const figures = {
   room: { title: 'In use', text: bytes, top: 2 ** 20 },
 }
 
+/** @param {LoadHistory['curves']} curves */
+const inOrder = curves => Object.keys(figures).flatMap(figure => curves.filter(curve => curve.figure === figure))
+
 /**
  * How busy or full something was.
  * @param {{ subject: string, tops?: Partial<Record<LoadFigure, number>> }} props
  *   subject: the identifier of a machine, a volume or the cluster, or the name of a node; tops: what there is at most
  */
 export function History({ subject, tops }) {
-  const [span, setSpan] = useState(/** @type {keyof typeof spans} */ ('Day'))
+  const [selected, select] = useState(0)
   const beat = Math.floor(useNow(renewal) / renewal)
-  const { answer, problem } = /** @type {Answer<LoadHistory>} */ (useAnswer(route('load', subject, String(spans[span])), beat))
+  // The age of the data determines the first range.
+  const day = /** @type {Answer<LoadHistory>} */ (useAnswer(route('load', subject, String(spans.Day))))
+  const longest = /** @type {Answer<LoadHistory>} */ (useAnswer(route('load', subject, String(spans['Two months']))))
+  const hours = selected || (day.answer && longest.answer && fittingHours([day.answer, longest.answer], Object.values(spans)))
+  const { answer, problem = day.problem ?? longest.problem } =
+    /** @type {Answer<LoadHistory>} */ (useAnswer(hours ? route('load', subject, String(hours)) : undefined, beat))
   const isEmpty = answer?.curves.every(({ values }) => values.every(value => value < 0))
   return together(
     h('h2.subhead', 'Usage history', h('span.choice.is-slim', { role: 'group', 'aria-label': 'Time range' },
-      /** @type {(keyof typeof spans)[]} */ (Object.keys(spans)).map(name =>
-        h('button', { key: name, 'aria-pressed': name === span, onClick: () => setSpan(name) }, name)))),
-    !answer ? h('p.quiet', problem ?? 'Loading…') : isEmpty ? h('p.quiet', 'No data yet. The first measurement appears after five minutes.')
-      : h('div.graphs', answer.curves.map(({ figure, values }) => h(Graph, { key: figure, history: answer, figure, values, top: tops?.[figure] }))))
+      Object.entries(spans).map(([name, span]) => h('button', { key: name, 'aria-pressed': span === hours, onClick: () => select(span) }, name)))),
+    !answer ? h('p.quiet', problem ?? 'Loading…')
+      : isEmpty ? h('p.quiet', 'No data in this time range. A node records a value every five minutes.')
+      : h('div.graphs', inOrder(answer.curves).map(({ figure, values }) =>
+        h(Graph, { key: figure, history: answer, figure, values, top: tops?.[figure] }))))
 }
 
 /** @param {{ history: LoadHistory, figure: LoadFigure, values: number[], top?: number }} props */

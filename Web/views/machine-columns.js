@@ -28,31 +28,34 @@ export function machineColumns(cluster, hasTags) {
   const hasAddresses = [...cluster.machines.values()].some(machine => guestAddresses(machine).length)
   const lastBackup = (/** @type {VMStatus} */ machine) => protectionOf(machine, cluster).backup.newestAt ?? ''
   const hasBackups = [...cluster.machines.values()].some(lastBackup)
-  // On a laptop screen, each optional column replaces a less important one.
+  // On a laptop screen, the optional columns replace Disks and vCPUs, and several of them make the other columns narrow.
   const isCompact = innerWidth < 1700
-  const omitted = isCompact ? ['Disks', 'vCPUs', 'CPU', 'Note'].slice(0, 1 + [hasAddresses, hasTags, hasBackups].filter(Boolean).length) : []
+  const optionalCount = [hasAddresses, hasTags, hasBackups].filter(Boolean).length
+  const omitted = isCompact ? ['Disks', 'vCPUs'].slice(0, 1 + optionalCount) : []
+  /** @param {number} usual @param {number} narrow */
+  const width = (usual, narrow) => `${isCompact && optionalCount > 1 ? narrow : usual}rem`
   /** @type {import('../parts/grid.js').Column<VMStatus>[]} */
   const columns = [
     {
-      title: 'Name', width: isCompact ? '9rem' : '10rem', order: nameOf,
+      title: 'Name', width: width(isCompact ? 9 : 10, 7.5), order: nameOf,
       cell: machine => h('a', { href: pageOf('machines', nameOf(machine)), tabIndex: -1 }, nameOf(machine)),
     },
     {
-      title: 'State', width: '8rem', order: machine => conditionOf(machine).word,
+      title: 'State', width: width(8, 6.5), order: machine => conditionOf(machine).word,
       cell: machine => h(ConditionText, { is: conditionOf(machine) }),
     },
     {
-      title: 'Owner', width: '5.5rem', order: machine => machine.owner ?? '', cell: machine => {
+      title: 'Owner', width: width(5.5, 4.5), order: machine => machine.owner ?? '', cell: machine => {
         const to = moves.get(nameOf(machine))?.node
         return together(machine.owner, to && h('span.moving', ` → ${to}`))
       },
     },
     {
-      title: 'Protection', width: '9rem', className: 'less', order: machine => protectionSummary(protectionOf(machine, cluster)).word,
+      title: 'Protection', width: width(9, 7.75), className: 'less', order: machine => protectionSummary(protectionOf(machine, cluster)).word,
       cell: machine => h(ProtectionCell, { protection: protectionOf(machine, cluster) }),
     },
     {
-      title: 'Memory', width: '5rem', className: 'number', order: machine => memoryOf([machine]),
+      title: 'Memory', width: width(5, 4.25), className: 'number', order: machine => memoryOf([machine]),
       cell: machine => mebibytes(memoryOf([machine])),
     },
     {
@@ -60,7 +63,8 @@ export function machineColumns(cluster, hasTags) {
       cell: machine => machine.machine.definition.vcpus,
     },
     {
-      title: 'CPU', width: isCompact ? '3.75rem' : '7rem', className: 'less', order: machine => loads.get(nameOf(machine))?.cpu ?? -1, cell: machine => {
+      title: 'CPU', width: width(isCompact ? 3.75 : 7, 3), className: 'less',
+      order: machine => loads.get(nameOf(machine))?.cpu ?? -1, cell: machine => {
         const part = loads.get(nameOf(machine))?.cpu
         return part !== undefined && together(!isCompact && h(Bar, { part }), percent(part))
       },
@@ -70,15 +74,15 @@ export function machineColumns(cluster, hasTags) {
       cell: machine => diskBytes(machine) > 0 && bytes(diskBytes(machine)),
     },
     ...hasAddresses ? [{
-      title: 'IP address', width: '7.5rem', className: 'less', order: (/** @type {VMStatus} */ machine) => guestAddresses(machine)[0] ?? '',
+      title: 'IP address', width: width(7.5, 7), className: 'less', order: (/** @type {VMStatus} */ machine) => guestAddresses(machine)[0] ?? '',
       cell: (/** @type {VMStatus} */ machine) => h('span', { title: guestAddresses(machine).join(', ') }, guestAddresses(machine)[0]),
     }] : [],
     ...hasTags ? [{
-      title: 'Tags', width: isCompact ? '6rem' : '8rem', className: 'less', order: (/** @type {VMStatus} */ machine) => tagsOf(machine).join(),
+      title: 'Tags', width: width(isCompact ? 6 : 8, 5), className: 'less', order: (/** @type {VMStatus} */ machine) => tagsOf(machine).join(),
       cell: (/** @type {VMStatus} */ machine) => h(Tags, { tags: tagsOf(machine) }),
     }] : [],
     ...hasBackups ? [{
-      title: 'Last backup', width: '7rem', className: 'less', order: lastBackup,
+      title: 'Last backup', width: width(7, 5.5), className: 'less', order: lastBackup,
       cell: (/** @type {VMStatus} */ machine) => lastBackup(machine) && moment(lastBackup(machine)),
     }] : [],
     {

@@ -37,7 +37,7 @@ export const Drives = ({ drives }) => h('table.after',
   heads({ Drive: '', 'Image': '' }),
   h('tbody', drives.map(({ image }, index) => h('tr', { key: index },
     h('th', { scope: 'row' }, driveName(index)),
-    h('td', image ? storageLink(image, pageOf('storage')) : h('span.quiet', 'Empty'))))))
+    h('td', image ? storageLink(image, pageOf('images')) : h('span.quiet', 'Empty'))))))
 
 /**
  * What waits until a machine is started the next time.

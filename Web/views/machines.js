@@ -10,7 +10,7 @@ import { Heading } from '../parts/heading.js'
 import { Sign } from '../parts/sign.js'
 import { useSteadyOrder } from '../parts/steady-order.js'
 import { go, pageOf, useFilter } from '../state/address.js'
-import { guestAddresses, isMoving, memoryOf, nameOf, sortedMachines } from '../state/machines.js'
+import { guestAddresses, isMoving, isStopped, isTemplate, memoryOf, nameOf, sortedMachines } from '../state/machines.js'
 import { useDeletedMachines } from '../state/machines-kept.js'
 import { needsAttention } from '../state/protection.js'
 import { useCluster, useStore } from '../state/store.js'
@@ -24,7 +24,8 @@ const filters = [
   { state: '', label: 'All', fits: () => true },
   { state: 'running', label: 'Running', fits: machine => machine.state === 'running' },
   { state: 'moving', label: 'Migrating', fits: isMoving },
-  { state: 'stopped', label: 'Stopped', fits: machine => machine.state === 'stopped' },
+  { state: 'stopped', label: 'Stopped', fits: isStopped },
+  { state: 'template', label: 'Templates', fits: isTemplate },
   { state: 'attention', label: 'Needs attention', fits: needsAttention },
 ]
 

@@ -6,7 +6,7 @@ import { pageOf } from '../state/address.js'
 import { planSummary, withoutPlan } from '../state/backup-summary.js'
 import { route, useAnswer } from '../state/calls.js'
 import { volumesOf } from '../state/disks.js'
-import { nameOf, sortedMachines } from '../state/machines.js'
+import { isStopped, isTemplate, nameOf, sortedMachines } from '../state/machines.js'
 import { mayRunHere } from '../state/replication.js'
 import { machineCondition } from '../words/conditions.js'
 import { bytes, grouped, outOf, percent, some } from '../words/numbers.js'
@@ -56,10 +56,11 @@ function BackupState({ cluster }) {
 
 /** @param {{ cluster: Cluster }} props */
 function StoppedVMs({ cluster }) {
-  const stopped = sortedMachines(cluster).filter(machine => machine.state === 'stopped' && mayRunHere(machine))
+  const vms = sortedMachines(cluster).filter(machine => !isTemplate(machine))
+  const stopped = vms.filter(machine => isStopped(machine) && mayRunHere(machine))
   return h('section',
     h('h2.subhead', 'Stopped VMs',
-      h('a', { href: `${pageOf('machines')}?state=stopped` }, `${grouped(stopped.length)} of ${grouped(cluster.machines.size)}`)),
+      h('a', { href: `${pageOf('machines')}?state=stopped` }, `${grouped(stopped.length)} of ${grouped(vms.length)}`)),
     h(Rows, {
       none: 'No VM is stopped.',
       rows: stopped.map(machine => h('li', { key: nameOf(machine) },

@@ -53,7 +53,6 @@ import { Events } from './events.js'
 import { FencingOrder } from './fencing-order.js'
 import { Imports } from './imports.js'
 import { Machine } from './machine.js'
-import { MachineBackups } from './machine-backups.js'
 import { Machines } from './machines.js'
 import { Maintenance } from './maintenance.js'
 import { Forbidden, Missing, OfAll } from './missing.js'
@@ -142,6 +141,7 @@ const guarded = {
 const forSomeMachines = [
   'machines', 'machines/change', 'machines/screen', 'machines/serial', 'deleted-machines', 'move', 'events', 'password', 'second-factor',
   'tasks', 'apply', 'what-if', 'replication', 'move-stopped', 'machines/cloud-init',
+  'machines/hardware', 'machines/usage', 'machines/snapshots', 'machines/migrations',
 ]
 
 /**
@@ -186,14 +186,13 @@ export function pageAt([place = '', name, part], query) {
       if (part === 'convert-disks') return h(ConvertDisks, { key, name })
       if (part === 'clone') return h(CloneMachine, { key, name })
       if (part === 'deploy') return h(DeployTemplate, { key, name })
-      if (part === 'backups') return h(MachineBackups, { key, name })
       if (part === 'restore' || part === 'restore-files' || part === 'verify') {
         const id = query.get('id') ?? undefined
         return h({ restore: RestoreVM, 'restore-files': RestoreFiles, verify: VerifyBackup }[part], { key: `${key}/${id}`, name, id })
       }
       if (part === 'screen') return h(ScreenPage, { key, name })
       if (part === 'serial') return h(SerialPage, { key, name })
-      return part === 'policy' ? h(Policy, { key, name }) : h(Machine, { key, name })
+      return part === 'policy' ? h(Policy, { key, name }) : h(Machine, { key: name, name, part })
     case 'deleted-machines': return h(DeletedMachines)
     case 'nodes':
       if (!name) return h(Nodes)

@@ -1,5 +1,6 @@
 import { useTitle } from '../frame/page.js'
 import { h, useEffect, useState } from '../parts/element.js'
+import { HelpLink } from '../parts/help-link.js'
 import { useDialog } from '../parts/question.js'
 import { Sign } from '../parts/sign.js'
 import { otherWay, signIn } from '../state/session.js'
@@ -52,5 +53,6 @@ function SignInForm({ title, text }) {
     h('button.button.is-primary', { disabled: isBusy }, 'Sign in'),
     provider && h('a.button', { href: '/v1/session/provider' }, `Sign in with ${provider}`),
     h('p.small.quiet', 'Ask an administrator for an account. To create the first account, run on a node: ',
-      h('code', 'apus user add NAME --role administrator')))
+      h('code', 'apus user add NAME --role administrator')),
+    h(HelpLink, { topic: 'sign-in' }))
 }

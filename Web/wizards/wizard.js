@@ -2,6 +2,7 @@ import { offer } from '../frame/commands.js'
 import { Disconnected, useTitle } from '../frame/page.js'
 import { h, together, useEffect, useLayoutEffect, useRef, useState } from '../parts/element.js'
 import { focusOn } from '../parts/focus.js'
+import { HelpLink } from '../parts/help-link.js'
 import { go, replace, useAddress } from '../state/address.js'
 import { useStore } from '../state/store.js'
 
@@ -25,6 +26,7 @@ export function Wizard({ title, note, cancel, steps }) {
   const [isBusy, setBusy] = useState(false)
   const isFirst = useRef(true)
   const step = steps[at - 1] ?? steps[0]
+  const hasSteps = steps.length > 1
   useTitle(title)
   useEffect(() => offer([]))
   // What was chosen lives as long as the page. Opened anew, a wizard begins at its first step, unless work is under way.
@@ -43,10 +45,10 @@ export function Wizard({ title, note, cancel, steps }) {
   }
   /** @param {Heard<KeyboardEvent, HTMLElement>} event */
   const enter = event => { if (canGoOn && event.key === 'Enter' && event.target.matches('.fields input')) next() }
-  return h('main.page.wizard', { id: 'page', tabIndex: -1, onKeyDown: enter },
-    h('nav.steps', { 'aria-label': 'Steps' },
+  return h('main.page.wizard', { id: 'page', tabIndex: -1, onKeyDown: enter, className: !hasSteps && 'is-single' },
+    h(hasSteps ? 'nav.steps' : 'div.steps', { 'aria-label': hasSteps ? 'Steps' : undefined },
       h('h1', title, note && h('small', note)),
-      h('ol', steps.map(({ title }, index) =>
+      hasSteps && h('ol', steps.map(({ title }, index) =>
         h('li', { key: title, className: index + 1 < at && 'is-done', 'aria-current': index + 1 === at ? 'step' : undefined }, title)))),
     h('div.body', { key: at },
       !isLive && h(Disconnected),
@@ -55,7 +57,8 @@ export function Wizard({ title, note, cancel, steps }) {
     h('div.buttons', step.buttons ? step.buttons() : together(
       at > 1 ? h('button.button', { onClick: () => goTo(at - 1) }, 'Back') : h('span'),
       h('a.button', { href: cancel }, 'Cancel'),
-      h('button.button.is-primary', { onClick: next, disabled: !canGoOn }, step.word ?? 'Next'))))
+      h('button.button.is-primary', { onClick: next, disabled: !canGoOn }, step.word ?? 'Next'))),
+    h(HelpLink, {}))
 }
 
 /** The step stands in the address, so that the browser's "back" goes a step back; so does the work that a wizard has begun. */

@@ -1,0 +1,101 @@
+/**
+ * The section of the manual for each page of the console. A key is the first part of a page's address, or its first and third parts.
+ * @type {Record<string, string | undefined>}
+ */
+export const helpSections = {
+  '': 'protection.md',
+  'sign-in': 'troubleshooting.md#you-cannot-sign-in',
+  'single-server': 'console.md#set-up-a-host',
+  'create-cluster': 'console.md#set-up-a-host',
+  'join-cluster': 'console.md#set-up-a-host',
+  'connect-san': 'install.md#1-connect-the-shared-storage',
+
+  machines: 'managing-vms.md',
+  'machines/hardware': 'vm-definitions.md#fields',
+  'machines/usage': 'monitoring.md#usage-history',
+  'machines/snapshots': 'managing-vms.md#snapshots',
+  'machines/backups': 'backups.md#restore-a-vm',
+  'machines/migrations': 'migration.md',
+  'machines/change': 'managing-vms.md#change-a-vm',
+  'machines/cloud-init': 'vm-definitions.md#cloud-images',
+  'machines/move-disks': 'volumes.md#move-between-a-san-ceph-and-local-disks',
+  'machines/convert-disks': 'managing-vms.md#convert-disks',
+  'machines/clone': 'managing-vms.md',
+  'machines/deploy': 'templates.md#deploy-vms',
+  'machines/restore': 'backups.md#restore-a-vm',
+  'machines/restore-files': 'backups.md#restore-files',
+  'machines/verify': 'backups.md#verify-a-backup',
+  'machines/screen': 'managing-vms.md#display-and-serial-console',
+  'machines/serial': 'managing-vms.md#display-and-serial-console',
+  'machines/policy': 'high-availability.md#set-the-policy',
+  template: 'templates.md',
+  'create-machine': 'vm-definitions.md',
+  'deleted-machines': 'managing-vms.md#undelete-a-vm',
+  import: 'importing-vms.md',
+  imports: 'warm-import.md#cut-over',
+  images: 'managing-vms.md#add-disk-images',
+  'add-image': 'managing-vms.md#add-disk-images',
+  apply: 'automation.md#files',
+  move: 'migration.md',
+  'move-stopped': 'high-availability.md#new-and-stopped-vms',
+
+  nodes: 'nodes-and-maintenance.md',
+  'nodes/drain': 'nodes-and-maintenance.md#drain-a-node',
+  'nodes/fencing': 'quorum-and-fencing.md#fencing-with-a-bmc',
+  'add-node': 'nodes-and-maintenance.md#add-a-node',
+  fencing: 'quorum-and-fencing.md#fencing',
+  quorum: 'quorum-and-fencing.md#choosing-a-witness',
+  balance: 'high-availability.md#load-balancing',
+  balancing: 'high-availability.md#load-balancing',
+  'what-if': 'high-availability.md#what-if-nodes-fail',
+  maintenance: 'nodes-and-maintenance.md#rolling-updates',
+  'update-hosts': 'nodes-and-maintenance.md#rolling-updates',
+  validate: 'validation.md#run-a-validation',
+  reports: 'validation.md#reports',
+
+  storage: 'volumes.md',
+  'storage/grow': 'volumes.md#grow-a-volume',
+  'storage/drain': 'volumes.md#drain-a-volume',
+  'storage/ceph': 'ceph.md#change-the-key-or-monitors',
+  'add-volume': 'first-cluster.md#4-create-a-volume',
+  'add-ceph-volume': 'ceph.md#add-a-volume',
+  'add-local-volume': 'volumes.md#choose-a-local-disk',
+  networks: 'networks.md',
+  'create-network': 'networks.md',
+
+  backups: 'backups.md',
+  'backups/edit': 'backups.md#change-a-plan',
+  'create-backup-plan': 'backups.md#create-a-plan',
+  'backup-key': 'backups.md#create-a-plan',
+  repositories: 'backups.md#repositories',
+  'add-repository': 'backups.md#repositories',
+  restore: 'disaster-recovery.md#the-hosts-are-lost-and-the-volumes-exist',
+
+  replication: 'second-site.md',
+  replicate: 'second-site.md#replication',
+  rehearsal: 'second-site.md#scheduled-rehearsals',
+  sites: 'second-site.md#from-pairing-to-a-rehearsed-failover',
+  'site-token': 'second-site.md#from-pairing-to-a-rehearsed-failover',
+  'add-site': 'second-site.md#from-pairing-to-a-rehearsed-failover',
+  'test-failover': 'second-site.md#from-pairing-to-a-rehearsed-failover',
+  'site-move': 'second-site.md#planned-moves',
+  'site-failover': 'second-site.md#disaster-runbook',
+
+  tasks: 'tasks.md',
+  events: 'monitoring.md',
+  audit: 'security.md#audit-log',
+  receivers: 'monitoring.md#notifications',
+  'add-receiver': 'monitoring.md#notifications',
+  users: 'users.md',
+  'users/token': 'api.md#api-tokens',
+  'add-user': 'users.md',
+  password: 'users.md',
+  'second-factor': 'users.md#two-factor-authentication',
+}
+
+/**
+ * The section for the parts of an address. An address without a page gets the section about the console.
+ * @param {string[]} parts
+ */
+export const helpSection = ([place = '', , part]) =>
+  [`${place}/${part}`, place].filter(key => Object.hasOwn(helpSections, key)).map(key => helpSections[key])[0] ?? 'console.md'
