@@ -25,6 +25,8 @@ public struct DeletedMachineStatus: Hashable, Described {
     public var deletedBy: String?
     /// Total size of the VM's disks.
     public var byteCount: UInt64
+    /// True if these are the previous disks of a VM that was restored in place.
+    public var isReplacedByRestore: Bool?
     public init(definition: VMDefinition, deletedAt: Date, deletedBy: String?, byteCount: UInt64) {
         self.definition = definition
         self.deletedAt = deletedAt

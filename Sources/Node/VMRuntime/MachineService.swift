@@ -244,9 +244,11 @@ extension MachineService: MachineOperations {
     public func deletedMachines() async throws(APIError) -> [DeletedMachineStatus] {
         try registry.requireCluster()
         return (await registry.state?.deletedMachines ?? []).reversed().filter { $0.isDiscarded != true }.map { deleted in
-            DeletedMachineStatus(
+            var status = DeletedMachineStatus(
                 definition: deleted.machine.definition, deletedAt: deleted.deletedAt.date, deletedBy: deleted.deletedBy,
                 byteCount: deleted.machine.namedExtents.reduce(0) { $0 + $1.extent.byteCount })
+            status.isReplacedByRestore = deleted.isReplacedByRestore
+            return status
         }
     }
 

@@ -88,6 +88,14 @@ struct KeptProtectionTests {
         #expect(state.overlapProblems.isEmpty)
     }
 
+    @Test("Replaced disks are marked only if all nodes can store the mark", arguments: [22, 23])
+    mutating func replacedDisks(level: Int) throws {
+        state.level = .init(level)
+        let staging = try add(other, number: 9)
+        try run(inPlaceRestore(from: staging))
+        #expect(state.deletedMachines?.map(\.isReplacedByRestore) == [level == 23 ? true : nil])
+    }
+
     @Test("A rejected in-place restore changes nothing", arguments: ["running", "moved", "incomplete", "replica", "repeated", "level"])
     mutating func inPlaceRejection(cause: String) throws {
         state.level = ClusterState.hardwareLevel

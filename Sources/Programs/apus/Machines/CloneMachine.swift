@@ -80,11 +80,11 @@ struct RestoreMachine: RemoteCommand {
     }
 
     static func text(_ machines: [DeletedMachineStatus]) -> String {
-        var table = Table("NAME", "DELETED", "BY", ">DISKS", "UUID")
+        var table = Table("NAME", "DELETED", "BY", ">DISKS", "UUID", "NOTE")
         for machine in machines {
             table.add(
                 machine.definition.name.rawValue, Units.time(machine.deletedAt), machine.deletedBy, Units.bytes(machine.byteCount),
-                machine.definition.id.uuidString.lowercased())
+                machine.definition.id.uuidString.lowercased(), machine.isReplacedByRestore == true ? "Disks replaced by a restore" : nil)
         }
         return table.text(none: "There are no deleted VMs that can be restored.")
     }

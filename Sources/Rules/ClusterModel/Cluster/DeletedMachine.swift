@@ -30,6 +30,8 @@ public struct DeletedMachine: Hashable, Sendable, Codable {
     /// True for a replica that `apus replica remove` has deleted; otherwise nil. If the other site replicates the VM again, the new
     /// replica replaces this one. From level 22 on.
     public var isReplaceable: Bool?
+    /// True for the disks that an in-place restore has replaced; otherwise nil. From level 23 on.
+    public var isReplacedByRestore: Bool?
 
     public init(machine: VirtualMachine, epoch: UInt64, policy: MachinePolicy?, deletedAt: WallTime, deletedBy: String?) {
         self.machine = machine

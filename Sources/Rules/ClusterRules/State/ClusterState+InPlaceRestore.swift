@@ -47,6 +47,7 @@ extension ClusterState {
         var deleted = DeletedMachine(
             machine: replaced, epoch: staging.epoch, policy: old.policy, deletedAt: place.time, deletedBy: place.requestedBy)
         (deleted.savedState, deleted.snapshots) = (old.savedState, old.snapshots)
+        if hasLevel(Self.consoleLevel) { deleted.isReplacedByRestore = true }
         deletedMachines = (deletedMachines ?? []) + [deleted]
         var new = old
         (new.machine, new.planned, new.savedState, new.snapshots) = (restored, nil, nil, nil)
