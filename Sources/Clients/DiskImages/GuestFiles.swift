@@ -1,9 +1,11 @@
+import ByteStreams
+import Executors
 import Foundation
 import Processes
 
-/// The files on a guest's disks, read by a small guest of libguestfs: no file system that a stranger has written is ever mounted on the host.
+/// Reads the files on a guest's disks in a libguestfs helper VM, so the host never mounts an untrusted file system.
 ///
-/// It knows what Linux knows, among that ext4, XFS, Btrfs, NTFS and LVM, and runs as a user without privileges.
+/// It supports the file systems of Linux, including ext4, XFS, Btrfs, NTFS and LVM, and runs as an unprivileged user.
 public struct GuestFiles: Sendable {
     private let sockets: [String]
     private let scratch: String
@@ -11,70 +13,75 @@ public struct GuestFiles: Sendable {
     private let user: (id: UInt32, group: UInt32, groups: [UInt32])
 
     /// - Parameters:
-    ///   - sockets: Where the disks are, by NBD, in the order in which their guest has them. Nothing is written there.
-    ///   - scratch: An empty folder of the user's, with room for 1 GiB.
-    ///   - groups: Further ones of the user, as the one that may use KVM.
-    ///   - hasKVM: Whether that is known to work: libguestfs takes any that is there, and hangs in one that does not.
+    ///   - sockets: The NBD sockets of the disks, in the guest's order. They are only read.
+    ///   - scratch: An empty directory that the user owns, with 1 GiB of free space.
+    ///   - groups: Supplementary groups of the user, such as the group that can use KVM.
+    ///   - hasKVM: Whether KVM is known to work. libguestfs uses any KVM device, and hangs if it does not work.
     public init(disks sockets: [String], scratch: String, user: UInt32, group: UInt32, groups: [UInt32], hasKVM: Bool) {
         self.hasKVM = hasKVM
         (self.sockets, self.scratch, self.user) = (sockets, scratch, (user, group, groups))
     }
 
-    /// Whether it can be meant as a place in a guest: `/etc/nginx`, `C:\Users`.
-    public static func isPath(_ text: String) -> Bool { text.hasPrefix("/") || text.prefixMatch(of: /[A-Za-z]:[\\\/]/) != nil }
+    /// Why files cannot be read.
+    public struct Failure: Error, CustomStringConvertible {
+        public let description: String
+        /// Whether the helper VM rejected one request, for example for a missing file.
+        public let isRejection: Bool
 
-    /// Copies files and folders, each under its last name. They belong to the user then.
-    ///
-    /// - Parameters:
-    ///   - fileSystem: That the paths are in; nil for all that the guest's system would mount.
-    ///   - folder: Of the user's, who need not be able to get there.
-    /// - Throws: ``Failure``; when a path is not found it names the file systems.
-    public func copy(_ paths: [String], in fileSystem: String?, to folder: String) async throws {
-        // With `win:` letter case does not matter, as in Windows itself.
-        let orders = paths.map { ["copy-out", $0.hasPrefix("/") ? $0 : "win:" + $0, "."] }.joined(separator: [":"])
-        do { try await run((fileSystem.map { ["--mount", $0] } ?? ["--inspector"]) + ["--"] + orders, in: folder) } catch let failure
-            as Failure
-        {
-            guard failure.isOfTheDisks else { throw failure }
-            let known = try await run(["run", ":", "list-filesystems"], in: scratch).split(separator: "\n").joined(separator: ", ")
-            throw Failure("\(failure) Select one of these file systems with --file-system: \(Self.plain(known))")
+        /// Removes control characters, because the guest chooses the names in the message.
+        init(_ text: String, isRejection: Bool = false) {
+            description = String(
+                text.map { $0.unicodeScalars.contains { $0.properties.generalCategory == .control } ? " " : $0 }.prefix(1_200))
+            self.isRejection = isRejection
         }
     }
 
-    /// What keeps files from being read.
-    public struct Failure: Error, CustomStringConvertible {
-        public let description: String
-        fileprivate var isOfTheDisks = false
-        fileprivate init(_ description: String) { self.description = description }
+    /// Starts the helper VM, and stops it when `body` returns.
+    ///
+    /// - Parameter directory: Receives copied files. The user must own it, but needs no access to its parents.
+    public func open<Value: Sendable>(
+        copyingTo directory: String? = nil, _ body: @escaping @Sendable (GuestFileReader) async throws -> Value
+    ) async throws -> Value {
+        var ends: [Int32] = [0, 0]
+        guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
+            throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EIO)
+        }
+        let childEnd = ends[1]
+        defer { close(childEnd) }
+        let shell = GuestShell(stream: try await ByteStream.adopt(ends[0]))
+        let directory = directory ?? scratch
+        let session: @Sendable () async throws -> Value = {
+            do { try await shell.run("run", within: .seconds(900)) } catch let failure as Failure {
+                throw Failure("Cannot start the helper VM: \(failure)")
+            }
+            return try await body(GuestFileReader(shell: shell, directory: directory))
+        }
+        do {
+            let value = try await race(session) {
+                let ended = try await process(in: directory).run(
+                    input: .shared(childEnd), output: .shared(childEnd), errors: .shared(childEnd))
+                if ended.isMissing { throw Failure("guestfish is not installed on this node. Install it: apt install guestfish") }
+                // The shell then reports the output of guestfish.
+                shutdown(childEnd, Int32(SHUT_RDWR))
+                return nil
+            }
+            await shell.stream.close()
+            return value
+        } catch {
+            await shell.stream.close()
+            throw error
+        }
     }
 
-    @discardableResult
-    private func run(_ words: [String], in folder: String) async throws -> String {
+    private func process(in directory: String) -> ChildProcess {
         let groups = user.groups.isEmpty ? "--clear-groups" : "--groups=" + user.groups.map(String.init).joined(separator: ",")
         let becoming = ["setpriv", "--reuid=\(user.id)", "--regid=\(user.group)", groups, "--no-new-privs", "--inh-caps=-all", "--"]
         let disks = sockets.flatMap { ["--format=raw", "--add", "nbd://?socket=" + $0] }
-        var environment = [
-            "PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "LIBGUESTFS_BACKEND": "direct",
-        ]
+        var environment = ["PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "LIBGUESTFS_BACKEND": "direct"]
         for name in ["HOME", "TMPDIR", "XDG_RUNTIME_DIR"] { environment[name] = scratch }
         if !hasKVM { environment["LIBGUESTFS_BACKEND_SETTINGS"] = "force_tcg" }
-        let arguments = ["--default-signal", "--chdir=" + folder] + becoming + ["guestfish", "--ro"] + disks + words
-        // SIGTERM also stops the libguestfs guest.
-        let ended = try await ChildProcess("env", arguments, environment: environment, cancellation: .terminate(grace: .seconds(5)))
-            .run(output: .collected(limit: 1 << 20), errors: .collected(limit: 16 << 20))
-        try Task.checkCancellation()
-        if ended.isSuccess { return ended.output }
-        if ended.isMissing {
-            throw Failure("guestfish is not installed on this node. Install it: apt install guestfish")
-        }
-        let first = ended.errors.split(separator: "\n").first.map(String.init) ?? "guestfish exited with code \(ended.exitCode)"
-        var failure = Failure(Self.plain(first.replacing(#/^(libguestfs: error|guestfish): /#, with: "")) + ".")
-        failure.isOfTheDisks = ["operating system", "not a file or directory", "o such file", "mount"].contains(where: first.contains)
-        throw failure
-    }
-
-    /// A guest chooses the names in it.
-    private static func plain(_ text: String) -> String {
-        String(text.filter { $0.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control } }.prefix(600))
+        let arguments = ["--default-signal", "--chdir=" + directory] + becoming + ["guestfish", "--ro"] + disks
+        // SIGTERM also stops the helper VM.
+        return ChildProcess("env", arguments, environment: environment, cancellation: .terminate(grace: .seconds(5)))
     }
 }

@@ -126,15 +126,19 @@ extension BackupService {
 
     public func restoreFiles(_ request: RestoreFilesRequest) async throws(APIError) -> RestoredFiles {
         guard request.folder.hasPrefix("/") else { throw error(.invalid, "Specify the destination directory as an absolute path.") }
-        guard !request.paths.isEmpty, request.paths.allSatisfy(GuestFiles.isPath) else {
+        let paths = request.paths.compactMap(GuestPath.init)
+        guard !paths.isEmpty, paths.count == request.paths.count else {
             throw error(.invalid, "Specify the files as absolute paths in the guest, such as /etc/nginx or C:\\Users.")
         }
-        let names = request.paths.map { $0.split { "/\\".contains($0) }.last }
-        guard Set(names).count == names.count else {
+        guard Set(paths.map(\.names.last)).count == paths.count else {
             throw error(
                 .invalid, "Two of the paths have the same file name and would overwrite each other. Restore them separately.")
         }
-        return try await fileRestorer.restore(backup(of: request.machine, at: request.at, id: request.id), request)
+        return try await fileRestorer.restore(paths, from: backup(of: request.machine, at: request.at, id: request.id), request)
+    }
+
+    func listBackupFiles(_ request: ListBackupFilesRequest) async throws(APIError) -> BackupListing {
+        try await browser.list(request) { try await backup(of: request.machine, at: nil, id: request.id) }
     }
 
     func prepareDownload(_ request: PrepareDownloadRequest) async throws(APIError) -> PreparedDownload {

@@ -17,6 +17,7 @@ extension BackupService {
         Route(Endpoints.keptBackups) { try await $0.keptBackups(of: $1.name()) },
         Route(Endpoints.restoreBackup) { try await $0.restoreBackup($1.body) },
         Route(Endpoints.restoreFiles) { try await $0.restoreFiles($1.body) },
+        Route(Endpoints.listBackupFiles) { try await $0.listBackupFiles($1.body) },
         Route(Endpoints.prepareDownload) { try await $0.prepareDownload($1.body) },
         Route(Endpoints.preparedDownloads) { service, _ in await service.downloads.all },
         Route(Endpoints.downloadFiles) { try await $0.downloads.file($1.uuid("id")) },

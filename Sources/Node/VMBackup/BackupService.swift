@@ -12,6 +12,7 @@ package struct BackupService: ClusterComponent, StorageComponent {
     let machines: MachineService
     let verifier: BackupVerifier
     let fileRestorer: FileRestorer
+    let browser: BackupBrowser
     let downloads: DownloadStore
     let checker: RepositoryChecker
     package let storage: StorageAccess
@@ -28,6 +29,7 @@ package struct BackupService: ClusterComponent, StorageComponent {
         self.volumes = volumes
         verifier = BackupVerifier(environment: environment, host: host, storage: storage) { try await machines.memory().available }
         fileRestorer = FileRestorer(environment: environment, host: host)
+        browser = BackupBrowser(environment: environment, host: host)
         downloads = DownloadStore(directory: environment.configuration.directories.state + "/downloads", logger: environment.logger)
         checker = RepositoryChecker(environment: environment)
     }
@@ -37,6 +39,7 @@ package struct BackupService: ClusterComponent, StorageComponent {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await verifier.clearAway() }
             group.addTask { await downloads.run() }
+            group.addTask { await browser.sessions.run() }
             let jobs = RepositoryJobs(machines: MachineBackupService(machines: machines), verifier: verifier, checker: checker)
             group.addTask { await BackupCoordinator(log: context, jobs: jobs, clock: SystemClock(), logger: logger).run() }
         }

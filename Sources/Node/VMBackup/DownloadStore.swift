@@ -91,8 +91,10 @@ actor DownloadStore {
     private static func pack(_ name: String, in root: String) async throws -> String {
         let path = "\(root)/\(name)"
         let entries = try FileManager.default.contentsOfDirectory(atPath: path).map { "\(path)/\($0)" }
-        // A symbolic link of the guest would point to a file of the host.
-        if entries.count == 1, try FileManager.default.attributesOfItem(atPath: entries[0])[.type] as? FileAttributeType == .typeRegular {
+        // A symbolic link of the guest would point to a file of the host. A name that is not UTF-8 can only be kept in an archive.
+        if entries.count == 1, FileManager.default.fileExists(atPath: entries[0]),
+            try FileManager.default.attributesOfItem(atPath: entries[0])[.type] as? FileAttributeType == .typeRegular
+        {
             return entries[0]
         }
         let archive = path + ".tar.gz"

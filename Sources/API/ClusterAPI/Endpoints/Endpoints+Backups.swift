@@ -39,6 +39,10 @@ extension Endpoints {
         .post, "/v1/cluster/backups/restore-files", "Restore files from a backup to a directory on this node", for: .operators,
         role: .administrator, deadline: transferDeadline, isCancelable: true,
         task: { request, _ in "Restoring files of \(request.machine)" }, taskSubject: { $0.machine.rawValue })
+    /// The first request starts a helper VM, which stays open until it has been idle for five minutes.
+    public static let listBackupFiles = Endpoint<ListBackupFilesRequest, BackupListing>(
+        .post, "/v1/cluster/backups/files", "List a directory in a backup", for: .operators, role: .administrator,
+        deadline: .seconds(3_600), isRepeatable: true, maxRequestBytes: 64 << 10)
     /// Responds when the backup is complete.
     public static let backUpNow = Endpoint<BackUpNowRequest, NoContent>(
         .post, "/v1/machines/{name}/backups", "Back up a VM now to the repositories of its backup plans", for: .operators,

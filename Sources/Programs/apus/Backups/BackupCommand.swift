@@ -20,7 +20,8 @@ struct BackupCommand: AsyncParsableCommand {
               apus backup verify web1
             """,
         subcommands: [
-            AddPlan.self, ListPlans.self, ShowPlan.self, RunPlan.self, RemovePlan.self, RestoreBackup.self, VerifyBackup.self,
+            AddPlan.self, ListPlans.self, ShowPlan.self, RunPlan.self, RemovePlan.self, ListBackupFiles.self, RestoreBackup.self,
+            VerifyBackup.self,
             CheckRepository.self, RecoverCluster.self, RepositoryCommand.self, ShowBackupKey.self,
         ])
 }

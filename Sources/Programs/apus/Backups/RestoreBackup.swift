@@ -67,7 +67,7 @@ struct RestoreBackup: RemoteCommand {
             first warns about settings that it does not restore.
 
             --files restores files and creates no VM. It requires Debian's guestfish package on the node, which reads the disks in a \
-            temporary helper VM.
+            temporary helper VM. To find the paths, run `apus backup files web1`.
 
             EXAMPLES
               apus backup restore web1
