@@ -48,8 +48,39 @@ struct AuditTests {
                 let found = browser.node.auditRecords.withLock { $0 }.map { "\($0.user) \($0.address ?? "-") \($0.request)" }
                 let expected = ["anna 127.0.0.1 \(endpoint.method.rawValue) \(endpoint.samplePath)"]
                 #expect(found == expected, "\(reply)")
+                #expect(browser.node.auditRecords.withLock { $0.first?.object } != nil, "\(endpoint)")
             }
         }
+    }
+
+    @Test("Every audited route names its object")
+    func objects() throws {
+        for endpoint in Endpoints.all where endpoint.isAudited && endpoint.callers != .browsers {
+            let object = try endpoint.auditObject(endpoint.sampleParameters, body: endpoint.request.map { try Samples.first(of: $0) })
+            #expect(object?.isEmpty == false, "Add \(endpoint) to Endpoints+AuditObjects.swift.")
+            #expect(object?.contains("Optional(") != true, "\(endpoint)")
+        }
+        let snapshot = Endpoints.deleteSnapshot.description
+        #expect(snapshot.auditObject(["web", "before"], body: nil) == "VM web, snapshot before")
+        let request = RemoveRepositoryRequest(location: "rest:https://anna:se/cr@t@nas/apus")
+        #expect(Endpoints.removeRepository.description.auditObject([], body: request) == "repository rest:https://nas/apus")
+    }
+
+    @Test("A record names an object that only the body or an ID identifies")
+    func lookups() async throws {
+        try await ConsoleStage.with { (browser) async throws in
+            _ = try await browser.order(Endpoints.removeVolume.description.path, VolumeRequest(volume: "csv2"), as: "anna")
+            _ = try await browser.ask(Endpoints.downloadFiles.description.samplePath)
+            let objects = browser.node.auditRecords.withLock { $0 }.suffix(2).map(\.object)
+            #expect(objects == ["volume csv2", "download hosts of VM web (\(Samples.id))"])
+        }
+    }
+
+    @Test("A record of version 0.4.0 has no object")
+    func oldRecord() throws {
+        let line =
+            #"{"action":"Deleting web","request":"DELETE /v1/machines/web","result":"done","time":"2026-12-24T18:00:00.000Z","user":"anna"}"#
+        #expect(try APICoding.decoder.decode(AuditRecord.self, from: Data(line.utf8)).object == nil)
     }
 
     @Test("A record has the task and the result, and a list leaves none")

@@ -93,8 +93,8 @@ final class AuditLog: Sendable {
             for line in [UInt8](file).split(separator: Self.newline).reversed() where report.records.count < query.limit {
                 do {
                     let record = try APICoding.decoder.decode(AuditRecord.self, from: Data(line))
-                    let fields = [record.user, record.address ?? "", node.rawValue, record.request, record.action, record.result]
-                    let text = fields.joined(separator: " ").lowercased()
+                    let fields = [record.user, record.address, node.rawValue, record.request, record.action, record.object, record.result]
+                    let text = fields.compactMap(\.self).joined(separator: " ").lowercased()
                     if words.allSatisfy({ text.contains($0) }) { report.records.append(record) }
                 } catch { report.warnings = ["The audit log of \(node) has damaged lines, which are not shown. See \(path) on that node."] }
             }

@@ -9,10 +9,15 @@ extension Endpoints {
     public static let ownAuditLog = Endpoint<AuditQuery, AuditReport>(
         .post, "/v1/peer/audit/search", "Search the audit log of this node", for: .peers, deadline: .seconds(30), isRepeatable: true)
 
+    /// The server discards input, so the audit log can distinguish a preview from the use of the console.
+    public static let screenPreview = Endpoint<NoContent, NoContent>(
+        .get, "/v1/machines/{name}/screen-preview", "Preview the screen of a VM, without keyboard and mouse (VNC protocol)",
+        for: .operators, role: .operator, allowsTagLimitedUsers: true, deadline: .seconds(10), replies: .webSocket)
+
     /// GET requests that return guest data or secrets.
     fileprivate static let auditedReads: [EndpointDescription] = [
         screen.description, serial.description, downloadFiles.description, lastVerification.description, backUpCluster.description,
-        backupKey.description, export.description, evidence.description,
+        backupKey.description, export.description, evidence.description, screenPreview.description,
     ]
     /// POST requests that change nothing, and the chunks of an upload, whose start is recorded.
     fileprivate static let unauditedPosts: [EndpointDescription] = [

@@ -14,6 +14,9 @@ public struct AuditRecord: Hashable, Described {
     public var request: String
     /// The title of the task, or else the summary of the endpoint.
     public var action: String
+    /// What the request acts on, such as `volume csv2` or `VM web1, snapshot before`. Absent in the records of version 0.4.0, and if
+    /// the request is malformed.
+    public var object: String?
     /// `done`, `accepted` if the request continues as a task, or an error code.
     public var result: String
 

@@ -40,4 +40,6 @@ final class RequestText: Sendable {
     let text = Mutex<String?>("")
     /// The title of the request's task, for the audit log.
     let title = Mutex<String?>(nil)
+    /// The object of the request, for the audit log; nil if only the path is known.
+    let object = Mutex<String?>(nil)
 }

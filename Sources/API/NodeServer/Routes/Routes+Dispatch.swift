@@ -1,4 +1,5 @@
 import ClusterAPI
+import ClusterModel
 import HTTPTypes
 import Hummingbird
 import HummingbirdCore
@@ -33,7 +34,15 @@ extension Routes {
             let body: Body = try await self.body(of: request, for: endpoint, from: scope)
             let call = scope.call.with(body: body as any Sendable)
             scope.body.title.withLock { $0 = endpoint.task?(call)?.title }
-            let answer: @Sendable () async throws -> Reply = { try await route.handle(call, in: scope) }
+            let object = await auditObject(of: call)
+            scope.body.object.withLock { $0 = object }
+            let answer: @Sendable () async throws -> Reply = {
+                let reply: Reply = try await route.handle(call, in: scope)
+                if call.body is AddNodeRequest, let change = reply as? ClusterChange {
+                    scope.body.object.withLock { $0 = "node \(change.subject)" }
+                }
+                return reply
+            }
             return try await respond(to: request, call, from: scope.caller, answer)
         }
     }

@@ -111,7 +111,8 @@ struct Routes {
             }
             func record(_ outcome: Result<Int, any Error>) {
                 audit(
-                    endpoint, context, by: caller, isForwarded: requester != nil, title: scope.body.title.withLock { $0 }, outcome: outcome)
+                    endpoint, context, by: caller, isForwarded: requester != nil, title: scope.body.title.withLock { $0 },
+                    object: scope.body.object.withLock { $0 }, outcome: outcome)
             }
             do {
                 let response = try await Requester.$name.withValue(requester) { try await answer(request, scope) }

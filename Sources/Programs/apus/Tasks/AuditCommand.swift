@@ -28,11 +28,11 @@ struct AuditCommand: RemoteCommand {
         let report = try await client.call(Endpoints.auditLog, body: AuditQuery(text: words.joined(separator: " "), limit: limit))
         Console.warn(report.warnings)
         try show(report) {
-            var table = Table("TIME", "USER", "ADDRESS", "NODE", "RESULT", "REQUEST", "ACTION")
+            var table = Table("TIME", "USER", "ADDRESS", "NODE", "RESULT", "REQUEST", "ACTION", "OBJECT")
             for record in report.records {
                 table.add(
                     Units.time(record.time), record.user, record.address, record.node?.rawValue, record.result, visibleText(record.request),
-                    visibleText(record.action))
+                    visibleText(record.action), record.object.map(visibleText))
             }
             return table.text(none: "No records found.")
         }
