@@ -18,7 +18,8 @@ final class SessionPoolTests: Sendable {
             await body(key)
             self.log.withLock { $0.append("close \(key)") }
         }
-        return try await pool.use(key, opener: opener, keepsSession: { ($0 as? APIError)?.code == .notFound }) { resource in
+        func isRejection(_ error: any Error) -> Bool { (error as? APIError)?.code == .notFound }
+        return try await pool.use(key, opener: opener, keepsSession: isRejection) { resource in
             if let code { throw APIError(code, "The request failed.") }
             return resource
         }

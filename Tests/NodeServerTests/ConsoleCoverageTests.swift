@@ -8,7 +8,7 @@ struct ConsoleCoverageTests {
     /// What does the same on the console's pages: words that stand there.
     private static let places = [
         "backup add": "Create plan…", "backup check": "Check repository…", "backup key": "Show encryption key",
-        "backup list": "Backups of", "backup restore": "Restore as a new VM",
+        "backup list": "Backups of", "backup files": "Restore files…", "backup restore": "Restore as a new VM",
         "backup remove": "Remove plan…", "backup run": "Back up now", "backup show": "Last backup",
         "audit": "Audit log", "cluster auto-balance": "Automatic balancing…",
         "cluster backup": "Download configuration", "cluster balance": "Balance VMs…", "cluster create": "Create cluster…",

@@ -80,6 +80,9 @@ enum Samples {
     static let hostNetwork = HostNetworkReport(node: n1, steps: ["ip link set dev bond0 up"], networks: network.nodes)
     static let restoreFiles = RestoreFilesRequest(machine: web, at: moment, paths: ["/etc"], folder: "/root/web", fileSystem: "/dev/sdb1")
     static let download = PreparedDownload(id: id, machine: web, fileName: "hosts", byteCount: 9, expiresAt: moment)
+    static let backupListing = BackupListing(
+        fileSystems: [BackupFileSystem(device: "/dev/sda1", type: "ext4", mountPoint: "/")], fileSystem: nil,
+        entries: [BackupFile(name: "hosts", path: "/etc/hosts", kind: .file)], totalCount: 1)
     static let auditRecord = AuditRecord(
         time: moment, user: "anna", address: nil, request: "DELETE /v1/machines/web", action: "Deleting web", result: "done")
     static let restoredFiles = RestoredFiles(backup: keptBackup, node: n1, folder: "/root/web")
@@ -427,7 +430,7 @@ enum Samples {
             impactRequest, impact,
             AuditQuery(text: "anna", limit: 50), AuditReport(records: [auditRecord], warnings: []),
             BackUpNowRequest(), InPlaceRestoreRequest(id: "17bd3c92"), PrepareDownloadRequest(machine: web, paths: ["/etc"]),
-            download, [download],
+            download, [download], ListBackupFilesRequest(machine: web, path: "/etc"), backupListing,
             planPreview, backupSelection, keptBackup, repository, [repository], repositoryAccess, repositoryProbe, removeRepository,
             checkRepository, recoverCluster,
             verifyBackup, verification, [network], network.network, hostNetworkRequest, hostNetwork,

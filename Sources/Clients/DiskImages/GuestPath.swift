@@ -28,10 +28,14 @@ public struct GuestPath: Hashable, Sendable, CustomStringConvertible {
         hasFinalSlash = bytes.last == slash && !names.isEmpty
     }
 
-    /// The text that ``init(_:)`` parses. It is a URL if a name has control characters or is not UTF-8.
+    /// The text that ``init(_:)`` parses. It is a URL if it has control characters, ends with a space or is not UTF-8.
     public var description: String {
         let full = Array((drive ?? "").utf8) + bytes
-        if let text = String(validating: full, as: UTF8.self), !full.contains(where: { $0 < 0x20 || $0 == 0x7f }) { return text }
+        if let text = String(validating: full, as: UTF8.self), !full.contains(where: { $0 < 0x20 || $0 == 0x7f }),
+            text.last?.isWhitespace != true
+        {
+            return text
+        }
         let encoded = full.map { (0x21..<0x7f).contains($0) && $0 != 0x25 ? String(Unicode.Scalar($0)) : String(format: "%%%02X", $0) }
         return Self.scheme + encoded.joined()
     }

@@ -67,7 +67,7 @@ public struct BackupFile: Hashable, Described {
 
     /// The name, for display. Bytes that are not UTF-8 appear as U+FFFD.
     public var name: String
-    /// The path for listings and restores. It is a percent-encoded file:// URL if it has control characters or is not UTF-8.
+    /// The path for listings and restores. It is a percent-encoded file:// URL if plain text could change it.
     public var path: String
     /// The type. Devices, sockets and unreadable entries are `other`, and cannot be restored separately.
     public var kind: Kind

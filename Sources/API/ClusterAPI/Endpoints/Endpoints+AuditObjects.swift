@@ -21,6 +21,8 @@ extension Endpoints {
             object(drainVolume) { "volume \($0.volume)" },
             object(resumeVolume) { "volume \($0.volume)" },
             object(removeVolume) { "volume \($0.volume)" },
+            object(discoverTargets) { "portal \($0.portal)" },
+            object(logInToTarget) { "target \($0.target), portal \($0.portal)" },
             object(createCluster) { "cluster \($0.name)" },
             // The join token is a secret. The reply names the node.
             object(addNode) { _ in "new node" },
@@ -62,7 +64,7 @@ extension Endpoints {
     ]
 
     /// The endpoints that act on the node that receives the request. Peer and join endpoints do so by default.
-    fileprivate static let nodeLocal: [EndpointDescription] = [makeToken.description, evidence.description]
+    fileprivate static let nodeLocal: [EndpointDescription] = [makeToken.description, evidence.description, setUpSingleServer.description]
 
     private static func object<Request, Reply>(
         _ endpoint: Endpoint<Request, Reply>, _ name: @escaping @Sendable (Request) -> String
