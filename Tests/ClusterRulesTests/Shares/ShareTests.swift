@@ -50,8 +50,6 @@ struct ShareTests {
         #expect(witness.problem == nil && witness.source == "[fd00::1]:/vol/a b")
         #expect(ShareUnit(ShareRecord(share: witness)).text.contains(",noac,lookupcache=none\n"))
         #expect(ShareUnit.name(of: Self.nfs.name) == #"mnt-apus\x2dshares-my\x2dnas.mount"#)
-        #expect(ShareUnit.share(ofUnit: ShareUnit.name(of: Self.nfs.name)) == Self.nfs.name)
-        #expect(["mnt-nas.mount", #"mnt-apus\x2dshares-a-b.mount"#, "apusd.service"].compactMap(ShareUnit.share(ofUnit:)).isEmpty)
     }
 
     @Test("Accepted text adds no line, option or specifier")

@@ -14,7 +14,14 @@ package struct SystemdShareHost: ShareHost {
     package init() {}
 
     package func installedShares() -> [ShareName] {
-        isService ? HostFacts.entries(of: Self.unitDirectory).compactMap(ShareUnit.share(ofUnit:)) : []
+        // Mount points survive a reboot, unlike units. FileManager would also read their attributes, which can hang.
+        guard isService, let directory = opendir(ShareName.mountRoot) else { return [] }
+        defer { closedir(directory) }
+        var names: [String] = []
+        while let entry = readdir(directory) {
+            names.append(withUnsafeBytes(of: &entry.pointee.d_name) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) })
+        }
+        return names.compactMap { try? ShareName($0) }
     }
 
     package func mount(_ record: ShareRecord) async throws(MountFailure) {
@@ -71,14 +78,14 @@ package struct SystemdShareHost: ShareHost {
     package func remove(_ name: ShareName) async throws(MountFailure) {
         guard isService else { return }
         if try Self.isMounted(name) { try await unmount(name) }
-        if access(name.mountPoint, F_OK) == 0 {
-            try await require(["chattr", "-i", name.mountPoint])
-            try await require(["rmdir", "--ignore-fail-on-non-empty", name.mountPoint])
-        }
         try await require(["rm", "--force", ShareUnit.credentialsPath(of: name), Self.unitPath(of: name)])
         try await require(["systemctl", "daemon-reload"])
         // A failed unit would keep the host in the state "degraded". The command fails if the unit has not failed.
         _ = try await run(["systemctl", "reset-failed", ShareUnit.name(of: name)])
+        if access(name.mountPoint, F_OK) == 0 {
+            try await require(["chattr", "-i", name.mountPoint])
+            try await require(["rmdir", "--ignore-fail-on-non-empty", name.mountPoint])
+        }
     }
 
     private func unmount(_ name: ShareName) async throws(MountFailure) {

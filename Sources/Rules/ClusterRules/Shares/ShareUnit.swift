@@ -50,13 +50,6 @@ public struct ShareUnit: Hashable, Sendable {
         share.mountPoint.split(separator: "/").map { $0.replacing("-", with: #"\x2d"#) }.joined(separator: "-") + ".mount"
     }
 
-    /// The share of a unit; nil if the unit belongs to none.
-    public static func share(ofUnit unit: String) -> ShareName? {
-        guard unit.hasSuffix(".mount") else { return nil }
-        let path = "/" + unit.dropLast(".mount".count).replacing("-", with: "/").replacing(#"\x2d"#, with: "-")
-        return ShareName(containing: path).flatMap { name(of: $0) == unit ? $0 : nil }
-    }
-
     /// The path of the credentials file.
     public static func credentialsPath(of share: ShareName) -> String { "\(credentialsDirectory)/\(share)" }
 }
