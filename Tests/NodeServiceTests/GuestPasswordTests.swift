@@ -19,6 +19,7 @@ struct GuestPasswordTests {
         #expect(try GuestPassword.hash(password) != hash)
     }
 
-    @Test("A password that libcrypt would truncate or reject is invalid", arguments: ["", "a\0b", "a\nb", String(repeating: "ä", count: 129)])
+    @Test(
+        "A password that libcrypt would truncate or reject is invalid", arguments: ["", "a\0b", "a\nb", String(repeating: "ä", count: 129)])
     func invalid(password: String) { #expect(GuestPassword.problem(with: Secret(password)) != nil) }
 }
