@@ -30,7 +30,7 @@ extension ConsoleTests {
                 try await browser.click(.link, "Edit settings…")
                 try await browser.write("Shop, test", into: "Tags")
                 try await browser.write("Sells shoes.", into: "Description")
-                try await browser.write("0.25", into: "Memory (GiB)")
+                try await browser.write("0.25", into: "Memory")
                 try await browser.click(.button, "Add CD-ROM drive")
                 try await browser.choose("tools", from: "CD-ROM drive 1")
                 try await browser.see("apus vm set app1 memory=256MiB cdrom=tools description='Sells shoes.' tags=shop,test")

@@ -39,19 +39,19 @@ struct SecondSiteTests {
         try await browser.picture("pair with a site")
         try await browser.click(.button, "Pair")
         try await browser.click(.link, "Edit site…", within: .seconds(60))
-        try await browser.write("7", into: "Quota (GiB)")
+        try await browser.write("7", into: "Quota")
         _ = try await hq.lab.apus(["site", "set", "dr", "--quota", "6G"])
         try await browser.click(.button, "Save")
         try await browser.see("changed by another request")
         try await browser.click(.button, "Reload form")
-        try await browser.wait(until: "the form has the other change", "find('field', 'Quota (GiB)')?.value === '6'")
-        try await browser.write("5", into: "Quota (GiB)")
+        try await browser.wait(until: "the form has the other change", "find('field', 'Quota')?.value === '6 GiB'")
+        try await browser.write("5", into: "Quota")
         try await browser.click(.button, "Save")
         try await browser.see(row: "dr", "5 GiB", "br0=br0")
     }
 
     private func grantResources(_ browser: Browser) async throws {
-        try await browser.write("4", into: "Quota (GiB)")
+        try await browser.write("4", into: "Quota")
         try await browser.write("br0=br0", into: "Network mappings")
         try await browser.write("csv1=csv1", into: "Volume mappings")
         try await browser.click(.checkbox, "Allow the other site to move VMs here")

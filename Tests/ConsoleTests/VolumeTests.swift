@@ -22,7 +22,7 @@ struct VolumeTests {
         try await stage.visit("add-volume")
         try await browser.click(.link, "Add local volume…")
         try await browser.write(stage.lab.localVolumePath("data"), into: "Path")
-        try await browser.write("64M", into: "Size (GiB)")
+        try await browser.write("64M", into: "Size")
         try await browser.write("data", into: "Volume name")
         try await browser.click(.button, "Add volume")
         try await browser.see("Volume data was added.", within: .seconds(60))
@@ -31,7 +31,7 @@ struct VolumeTests {
         let ceph = try stage.lab.ceph()
         try await stage.open("add-ceph-volume")
         let fields: KeyValuePairs = [
-            "Monitors": ceph.monitors.joined(separator: " "), "Key": "mistyped", "Pool": ceph.pool, "Image": "ceph1", "Size (GiB)": "1",
+            "Monitors": ceph.monitors.joined(separator: " "), "Key": "mistyped", "Pool": ceph.pool, "Image": "ceph1", "Size": "1",
             "Volume name": "ceph1",
         ]
         for (name, text) in fields { try await browser.write(text, into: name) }
@@ -47,7 +47,7 @@ struct VolumeTests {
 
     private func change(_ stage: ConsoleStage, _ browser: Browser) async throws {
         try await browser.click(.link, "Grow data")
-        try await browser.write("96M", into: "New size (GiB)")
+        try await browser.write("96M", into: "New size")
         try await browser.click(.button, "Grow")
         try await browser.see("96 MiB used", within: .seconds(60))
         try await browser.click(.link, "Drain data")

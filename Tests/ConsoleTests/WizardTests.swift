@@ -110,16 +110,19 @@ extension ConsoleTests {
             try await story { stage, browser in
                 try await stage.visit("create-machine")
                 try await browser.write("shop1", into: "Name")
-                try await browser.write("0.25", into: "Memory (GiB)")
-                try await browser.write("1", into: "vCPUs")
-                try await browser.click(.button, "Next")
-                // The SAN may have volumes of other clusters, too.
-                try await browser.choose("csv1", from: "Volume")
                 try await browser.choose("File on this node", from: "Source image")
                 try await browser.write(ConsoleStage.image, into: "Image path")
-                try await browser.write("0.0625", into: "Size (GiB)")
                 try await browser.click(.button, "Next")
-                try await browser.see("system (0.0625 GiB, thin), source image \(ConsoleStage.image)")
+                try await browser.write("0.25", into: "Memory")
+                try await browser.write("1", into: "vCPUs")
+                // The SAN may have volumes of other clusters, too.
+                try await browser.choose("csv1", from: "Volume")
+                try await browser.write("0.0625", into: "Disk size")
+                try await browser.click(.button, "Next")
+                try await browser.see("Guest account")
+                try await browser.click(.button, "Next")
+                try await browser.see("system (64 MiB, thin, VirtIO), source image \(ConsoleStage.image)")
+                try await browser.click(.checkbox, "Open the display")
                 try await browser.click(.button, "Create VM")
                 try await browser.see(row: "shop1", "Running", "256 MiB")
             }

@@ -1,4 +1,4 @@
-import { parseQuantity, units } from '../words/quantities.js'
+import { parseQuantity, sizeText, units } from '../words/quantities.js'
 import { h, together, useEffect, useId, useRef, useState } from './element.js'
 
 /**
@@ -36,19 +36,22 @@ function NumberInput({ value, set, attributes }) {
 /**
  * An input for a duration, a size or a rate. `set` receives a number in `unit` as text, or empty text for an empty field.
  * Invalid text does not reach the form: it marks the input, and the wizard then does not continue.
+ * A size is shown with its unit, which is added to a typed number when the input loses the focus.
  * @param {{ value: string | number, set: (text: string) => void, unit: import('../words/quantities.js').Unit, attributes: Attributes }} props
  */
 export function QuantityInput({ value, set, unit, attributes }) {
   const input = useRef(/** @type {HTMLInputElement | null} */ (null))
-  const [typed, setTyped] = useState({ text: String(value), value: Number(value) })
+  const formatted = unit === 'GiB' && Number(value) > 0 ? sizeText(Number(value)) : String(value)
+  const [typed, setTyped] = useState({ text: formatted, value: Number(value) })
   const convert = (/** @type {string} */ text) => /^(|none)$/i.test(text.trim()) ? '' : String(parseQuantity(text, unit))
   // The form can round the value, for example to whole bytes per second.
-  const text = Math.abs(typed.value - Number(value)) < 1e-5 ? typed.text : String(value)
+  const text = Math.abs(typed.value - Number(value)) < 1e-5 ? typed.text : formatted
   const isInvalid = convert(text) === 'NaN'
-  const title = `Enter a number, or a value with a unit, such as ${units[unit].example}.`
+  const title = `Enter a number${unit === 'GiB' ? ' of GiB' : ''}, or a value with a unit, such as ${units[unit].example}.`
   useEffect(() => { input.current?.setCustomValidity(isInvalid ? title : '') }, [isInvalid])
   return h('input.input.quantity', {
     ...attributes, ...isInvalid && { 'aria-invalid': true }, ref: input, title, value: text,
+    onBlur: () => { if (unit === 'GiB' && Number(convert(text)) > 0) setTyped({ text: formatted, value: Number(value) }) },
     onChange: event => {
       const converted = convert(event.target.value)
       setTyped({ text: event.target.value, value: Number(converted === 'NaN' ? value : converted) })

@@ -1,5 +1,5 @@
-/** The cloud-init settings of a form, as they are typed. */
-export const emptyCloudInit = { user: '', keys: '', passwordHash: '', address: '', gateway: '', dns: '', search: '', userData: '' }
+/** The cloud-init settings of a form, as they are typed. The node converts `password` to `passwordHash` when the form is saved. */
+export const emptyCloudInit = { user: '', keys: '', password: '', passwordHash: '', address: '', gateway: '', dns: '', search: '', userData: '' }
 /** @typedef {typeof emptyCloudInit} CloudInitForm */
 
 /** @param {string} text a list with commas or spaces */
@@ -51,13 +51,28 @@ export function addressProblem(text) {
 export const keyProblem = text => /PRIVATE KEY|PuTTY-User-Key/.test(text) ? 'This is a private key. Use the public key from the .pub file.' : undefined
 
 /**
- * Finds invalid addresses, and a private key before it is sent. The node checks the rest.
+ * @param {{ user: string, password: string }} form
+ * @param {VMDefinition} [vm] the VM or its template, which can provide the account
+ */
+export const passwordProblem = ({ user, password }, vm) =>
+  password && vm?.guest !== 'windows' && !user.trim() && !vm?.cloudInit?.user ? 'Enter the guest account that gets the password.' : undefined
+
+/**
+ * Finds invalid addresses, a password without an account, and a private key before it is sent. The node checks the rest.
+ * @param {CloudInitForm} form
+ * @param {VMDefinition} [vm] the VM or its template
+ */
+export function cloudInitProblem(form, vm) {
+  const { address, gateway, dns, keys } = form
+  const invalid = items(`${gateway} ${dns}`).find(text => !parseAddress(text))
+  return keyProblem(keys) ?? passwordProblem(form, vm) ?? addressProblem(address) ?? (invalid && `"${invalid}" is not a valid IP address.`)
+}
+
+/**
+ * The form without the fields that Windows ignores.
  * @param {CloudInitForm} form
  */
-export function cloudInitProblem({ address, gateway, dns, keys }) {
-  const invalid = items(`${gateway} ${dns}`).find(text => !parseAddress(text))
-  return keyProblem(keys) ?? addressProblem(address) ?? (invalid && `"${invalid}" is not a valid IP address.`)
-}
+export const withoutAccount = form => ({ ...form, user: '', password: '', passwordHash: '' })
 
 /** @param {CloudInitForm} form */
 export const loginOf = ({ user, passwordHash, keys, userData }) => ({
@@ -86,7 +101,7 @@ export function cloudInitOf(form, adapters) {
  * @param {VMDefinition} definition
  */
 export const seedForm = ({ cloudInit: seed }) => ({
-  isEnabled: Boolean(seed), user: seed?.user ?? '', keys: seed?.sshKeys.join('\n') ?? '', passwordHash: seed?.passwordHash ?? '',
+  isEnabled: Boolean(seed), user: seed?.user ?? '', keys: seed?.sshKeys.join('\n') ?? '', password: '', passwordHash: seed?.passwordHash ?? '',
   network: seed?.network ?? '', userData: seed?.userData ?? '',
 })
 
@@ -102,5 +117,6 @@ export function seedRequest(form, basis) {
   return { definition: { ...basis, cloudInit: form.isEnabled ? seed : undefined }, basis }
 }
 
-/** The hint for the account fields of a Windows guest. */
-export const windowsAccountHint = 'Windows ignores this field. Cloudbase-Init uses the account in its own configuration.'
+/** Replaces the account fields of a Windows guest. A definition never contains a password, and Windows cannot use a hash. */
+export const windowsAccountHint = 'Cloud-init cannot set the account or the password of a Windows guest. Cloudbase-Init adds the SSH keys to '
+  + 'the account in its own configuration. Set the password in the guest.'

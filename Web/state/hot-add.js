@@ -1,3 +1,5 @@
+import { sizeText } from '../words/quantities.js'
+
 /** @typedef {{ memory: number, vcpus: number, maxMemory?: string, maxVcpus?: string }} SizeForm memory in GiB; an empty maximum disables hot-add */
 
 /**
@@ -22,7 +24,7 @@ export const maximumsOf = ({ maxMemory, maxVcpus }, basis) => ({
  * @param {SizeForm} form
  */
 export const maximumProblems = ({ memory, vcpus, maxMemory, maxVcpus }) => ({
-  memory: maxMemory && !(Number(maxMemory) >= memory && Number(maxMemory) <= 4096) ? `Enter ${memory} to 4096 GiB, or clear the field.` : undefined,
+  memory: maxMemory && !(Number(maxMemory) >= memory && Number(maxMemory) <= 4096) ? `Enter ${sizeText(memory)} to 4 TiB, or clear the field.` : undefined,
   vcpus: maxVcpus && !(Number(maxVcpus) >= vcpus && Number(maxVcpus) <= 240) ? `Enter ${vcpus} to 240, or clear the field.` : undefined,
 })
 
@@ -39,7 +41,7 @@ export function hotAddHints({ memoryMiB, vcpus, maxMemoryMiB = 0, maxVCPUs = 0, 
   const others = 'Other changes apply at the next start.'
   return {
     memory: maxMemoryMiB > memoryMiB && modules.length < 16
-      ? `An increase in steps of ${step} up to ${maxMemoryMiB / 1024} GiB applies immediately. ${others}` : undefined,
+      ? `An increase in steps of ${step} up to ${sizeText(maxMemoryMiB / 1024)} applies immediately. ${others}` : undefined,
     vcpus: maxVCPUs > vcpus ? `An increase up to ${maxVCPUs} applies immediately. ${others}` : undefined,
   }
 }

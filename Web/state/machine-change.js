@@ -1,4 +1,5 @@
 import { isOperatorName } from '../words/names.js'
+import { sizeText } from '../words/quantities.js'
 import { quoted } from '../words/shell.js'
 import { adapterForm, adapterOf, linkOf } from './adapters.js'
 import { bootDevices } from './boot-order.js'
@@ -71,7 +72,7 @@ export function diskProblem({ name, size, isKept }, disks, known) {
   const before = known.find(disk => disk.name === name)
   if (!name) return 'Enter a name.'
   if (!isKept && (before || disks.filter(disk => disk.name === name).length > 1)) return 'This name is already in use.'
-  if (before && size < before.size) return `The disk has ${before.size} GiB and cannot shrink.`
+  if (before && size < before.size) return `The disk has ${sizeText(before.size)} and cannot shrink.`
   return size > 0 ? undefined : 'Enter a size.'
 }
 

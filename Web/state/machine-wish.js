@@ -1,14 +1,14 @@
 import { bytes, byName } from '../words/numbers.js'
 import { adapterOf, linkOf, newAdapter, newMAC } from './adapters.js'
 import { bootDevices } from './boot-order.js'
-import { cloudInitOf, emptyCloudInit } from './cloud-init.js'
+import { cloudInitOf, emptyCloudInit, withoutAccount } from './cloud-init.js'
 import { maximumsOf } from './hot-add.js'
 import { securityChange } from './secure-boot.js'
 import { notesOf } from './tags.js'
 
 /** What is asked for when a machine is made; the rest of its definition follows. */
 export const firstWish = {
-  name: '', memory: 2, vcpus: 2, cpuModel: 'best', machineType: '', firmware: 'bios', vnc: true, isWindows: false, restarts: true, volume: '',
+  system: 'linux', name: '', memory: 2, vcpus: 2, cpuModel: 'best', machineType: '', firmware: 'bios', vnc: true, isWindows: false, restarts: true, volume: '',
   image: '', cdrom: '', description: '', tags: '', cloudInit: emptyCloudInit, isTemplate: false, boot: /** @type {string[]} */ ([]), maxMemory: '', maxVcpus: '',
   secureBoot: false, tpm: false,
   disks: /** @type {{ name: string, size: number, isThin: boolean, bus?: DiskBus }[]} */ ([{ name: 'system', size: 20, isThin: true }]),
@@ -20,7 +20,7 @@ export const firstWish = {
  */
 
 /**
- * What every node has, so that the machine can run on any.
+ * The networks and machine types that every node has, and the most free memory on one node.
  * @param {Cluster} cluster
  */
 export function hardwareOf(cluster) {
@@ -30,7 +30,10 @@ export function hardwareOf(cluster) {
   const types = common(node => node.machineTypes).reverse()
   const isModern = (/** @type {string} */ type) => type.startsWith('pc-q35')
   const networks = common(node => Object.entries(node.networks ?? {}).flatMap(([network, { bridge }]) => bridge ? linkOf({ bridge, network }) : []))
-  return { bridges: [...networks, ...common(node => node.bridges)], machineTypes: [...types.filter(isModern), ...types.filter(type => !isModern(type))] }
+  return {
+    bridges: [...networks, ...common(node => node.bridges)], machineTypes: [...types.filter(isModern), ...types.filter(type => !isModern(type))],
+    freeMiB: Math.max(0, ...nodes.map(node => node.memoryAvailableMiB)),
+  }
 }
 
 /** What a partition's name has room for; a disk lies on its volume as MACHINE/DISK. */
@@ -67,7 +70,7 @@ const roomOn = ({ disk }) => (disk.freeByteCount ?? 0) + (disk.deletedByteCount 
 /** @param {MachineWish} wish */
 export const bootDevicesOf = wish => bootDevices({ ...wish, drives: wish.cdrom ? [wish.cdrom] : [] })
 
-/** @param {MachineWish} wish @param {ReturnType<typeof hardwareOf>} hardware @returns {VMDefinition} */
+/** @param {MachineWish} wish @param {{ bridges: string[], machineTypes: string[] }} hardware @returns {VMDefinition} */
 export const definitionOf = (wish, { bridges, machineTypes }) => ({
   id: newID(),
   name: wish.name, memoryMiB: Math.round(wish.memory * 1024), vcpus: wish.vcpus, ...maximumsOf(wish), cpuModel: wish.cpuModel,
@@ -77,7 +80,7 @@ export const definitionOf = (wish, { bridges, machineTypes }) => ({
     ({ name, byteCount: Math.round(size * 1024) * 2 ** 20, isThin: isThin || undefined, ...bus && { bus } })),
   interfaces: wish.interfaces.map(adapter => adapterOf({ ...adapter, bridge: adapter.bridge || bridges[0] })),
   cdroms: wish.cdrom ? [{ image: wish.cdrom }] : undefined,
-  cloudInit: wish.image ? cloudInitOf(wish.cloudInit, wish.interfaces) : undefined, isTemplate: wish.isTemplate || undefined,
+  cloudInit: wish.image ? cloudInitOf(wish.isWindows ? withoutAccount(wish.cloudInit) : wish.cloudInit, wish.interfaces) : undefined, isTemplate: wish.isTemplate || undefined,
   boot: wish.boot.some(device => bootDevicesOf(wish).includes(device)) ? wish.boot.filter(device => bootDevicesOf(wish).includes(device)) : undefined,
   guest: wish.isWindows ? 'windows' : undefined, ...notesOf(wish),
   ...wish.firmware === 'uefi' && securityChange(wish, { firmware: { uefi: {} }, guest: wish.isWindows ? 'windows' : undefined }),

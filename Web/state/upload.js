@@ -16,6 +16,9 @@ const count = (/** @type {number} */ step) => {
   else removeEventListener('beforeunload', hold)
 }
 
+/** @param {File} file */
+export const uploadTitle = file => `Uploading ${file.name}`
+
 /**
  * Uploads a file. The task list shows the progress, a Cancel button and any error.
  * @param {File} file
@@ -24,10 +27,22 @@ const count = (/** @type {number} */ step) => {
  */
 export function uploadAsTask(file, retryPage) {
   const controller = new AbortController()
-  return order(`Uploading ${file.name}`, report => {
+  return order(uploadTitle(file), report => {
     report({ cancel: () => controller.abort(), fraction: 0 })
     return upload(file, report, controller.signal)
   }, undefined, undefined, { again: retryPage })
+}
+
+/**
+ * Uploads a file, and adds it to the image library. The task list shows both steps.
+ * @param {File} file
+ * @param {{ name: string, volume?: string }} image
+ * @param {string} retryPage
+ * @returns {Promise<boolean>} whether the image was added
+ */
+export async function uploadImage(file, image, retryPage) {
+  const path = await uploadAsTask(file, retryPage)
+  return Boolean(path && await order(`Adding the image ${image.name}`, 'POST', route('images'), { ...image, path }, { again: retryPage }))
 }
 
 /**

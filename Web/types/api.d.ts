@@ -299,6 +299,10 @@ interface GuestInfo {
   unusedResources?: { memoryMiB: number, vcpus: number }  // Hot-added vCPUs and memory that the guest ignores. Absent if none are known.
 }
 
+interface GuestPasswordHash {
+  passwordHash: string  // A salted hash in crypt(5) format, for `cloudInit.passwordHash`.
+}
+
 interface HostEvidence {
   node: string
   parts: { name: string, text: string }[]  // Logs and settings, without secrets.
@@ -839,6 +843,10 @@ interface SiteTokenReply {
 interface SnapshotEstimate {
   pauseSeconds: number  // Predicted pause, without the time to save the memory. Zero for a stopped VM.
   warning?: string  // Present if the pause exceeds one second.
+}
+
+interface StartOutlook {
+  warning?: string  // Why no node can start the VM, and what to do. Absent if a node can start it.
 }
 
 type TaskResult = {} | {}[]

@@ -51,6 +51,7 @@ import { Balance } from './balance.js'
 import { DeletedMachines } from './deleted-machines.js'
 import { Events } from './events.js'
 import { FencingOrder } from './fencing-order.js'
+import { ImagesPage } from './images.js'
 import { Imports } from './imports.js'
 import { Machine } from './machine.js'
 import { Machines } from './machines.js'
@@ -233,6 +234,7 @@ export function pageAt([place = '', name, part], query) {
     case 'create-machine': return h(CreateMachine)
     case 'import': return h(ImportVMs)
     case 'imports': return h(Imports)
+    case 'images': return h(ImagesPage)
     case 'add-image': return h(AddImage)
     case 'add-node': return h(AddNode)
     case 'add-volume': return h(AddVolume)

@@ -73,7 +73,7 @@ function BackendWizard({ title, kind, source, isReady, text, sizeHint, fields })
     { title: 'Location and name', word: 'Add volume', next: add, isReady: isReady && label !== '', show: () => together(
       h('p', text),
       h('div.fields', fields,
-        h(TextField, { label: 'Size (GiB)', hint: sizeHint, unit: 'GiB', value: size, set: setSize }),
+        h(TextField, { label: 'Size', hint: sizeHint, unit: 'GiB', value: size, set: setSize }),
         h(TextField, { label: 'Volume name', value: name, set: setName })),
       h(Problem, { text: problem })) },
     { title: 'Done', buttons: () => h(Close, { to: pageOf('storage') }), show: () => together(

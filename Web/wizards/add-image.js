@@ -5,7 +5,7 @@ import { route } from '../state/calls.js'
 import { useImages } from '../state/images.js'
 import { order } from '../state/orders.js'
 import { useStore } from '../state/store.js'
-import { uploadAsTask } from '../state/upload.js'
+import { uploadImage } from '../state/upload.js'
 import { imageNameOf, isOperatorName, longestImageName } from '../words/names.js'
 import { quoted } from '../words/shell.js'
 import { VolumeField } from './volume-field.js'
@@ -28,20 +28,21 @@ export function AddImage() {
   const problem = images.some(image => image.name === name) ? 'This name is already in use.'
     : name && (!isOperatorName(name) || name.length > longestImageName)
       ? `Use at most ${longestImageName} lowercase letters, digits and hyphens.` : undefined
-  /** @param {string} path @param {import('../state/orders.js').Hearing} [hearing] */
-  const make = (path, hearing) => order(`Adding the image ${name}`, 'POST', route('images'), { name, path, volume: volume || undefined },
-    { again: pageOf('add-image'), ...hearing })
   const add = () => {
+    const [image, again] = [{ name, volume: volume || undefined }, pageOf('add-image')]
+    const close = () => go(pageOf('images'))
     setRefusal('')
-    if (source !== 'here') return make(path, { refused: setRefusal, accepted: () => go(pageOf('storage')) })
-    // It goes on while other pages are looked at.
-    if (file) send(file, make)
-    go(pageOf('storage'))
+    if (source !== 'here') {
+      return order(`Adding the image ${name}`, 'POST', route('images'), { ...image, path }, { again, refused: setRefusal, accepted: close })
+    }
+    // The upload continues on other pages.
+    if (file) uploadImage(file, image, again)
+    close()
   }
   /** @param {Source} choice @param {string} title @param {string} note */
   const option = (choice, title, note) =>
     h(Option, { name: 'source', isChosen: source === choice, choose: () => { setSource(choice); setPath('') }, note }, title)
-  return h(Wizard, { title: 'Add image', cancel: pageOf('storage'), steps: [{
+  return h(Wizard, { title: 'Add image', cancel: pageOf('images'), steps: [{
     title: 'Source and name', word: 'Add image', next: add, isReady: starts[source].test(place) && Boolean(name) && !problem,
     show: () => together(
       h('p', 'Add installation media or a source image for new disks: ISO, raw, qcow2, VMDK, VHD, VHDX, VDI or QED, optionally compressed. '
@@ -67,13 +68,3 @@ export function AddImage() {
 
 /** @type {Record<Source, RegExp>} what the place of a file begins with */
 const starts = { here: /./, web: /^https?:\/\/./i, node: /^\/./ }
-
-/**
- * Sends a file, and makes an image of it.
- * @param {File} file
- * @param {(path: string) => Promise<unknown>} make
- */
-async function send(file, make) {
-  const path = await uploadAsTask(file, pageOf('add-image'))
-  if (path) await make(path)
-}

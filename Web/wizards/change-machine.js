@@ -14,6 +14,7 @@ import { pause } from '../state/pause.js'
 import { useImpactWarnings } from '../state/protection-impact.js'
 import { securityOf } from '../state/secure-boot.js'
 import { settingFields, withSettings } from '../state/settings.js'
+import { useStartWarnings } from '../state/start-warning.js'
 import { until, useCluster } from '../state/store.js'
 import { tagProblem, tagsOf, typedTags } from '../state/tags.js'
 import { Missing } from '../views/missing.js'
@@ -25,7 +26,7 @@ import { Drives } from './drives.js'
 import { Maximums } from './hot-add.js'
 import { adapterCells } from './machine-devices.js'
 import { SecurityFields } from './secure-boot.js'
-import { nameProblem } from './machine-hardware.js'
+import { MemoryField, nameProblem } from './machine-hardware.js'
 import { Notes } from './notes.js'
 import { Rows } from './rows.js'
 import { SettingFields } from './settings.js'
@@ -115,6 +116,7 @@ function Fields({ machine, known, basis, table, isLoading, form, set }) {
   const tags = typedTags(form.tags)
   const losesTag = !tagProblem(form.tags) && tagsOf(machine).some(tag => !tags.includes(tag))
   const warnings = useImpactWarnings(losesTag ? { tags: { [name]: tags } } : undefined)
+  const startWarnings = useStartWarnings(changed(form, basis, table), basis.id)
   if (machine.machine.definition.isTemplate) return together(
     h('p', `${name} is a template. To change its hardware, convert it to a VM.`),
     h('div.fields', h(TextField, { label: 'Name', hint: problem, value: form.name, set: name => set({ name }) })),
@@ -139,15 +141,13 @@ function Fields({ machine, known, basis, table, isLoading, form, set }) {
         label: 'Name', hint: isOn(machine) ? 'Shut down the VM to rename it.' : problem, value: form.name, set: name => set({ name }),
         attributes: { disabled: isOn(machine), 'aria-invalid': problem !== undefined },
       }),
-      h(TextField, {
-        label: 'Memory (GiB)', hint: times.memory ?? times.hardware, value: form.memory, set: memory => set({ memory: Number(memory) }),
-        unit: 'GiB', attributes: { autoFocus: true },
-      }),
+      h(MemoryField, { hint: times.memory ?? times.hardware, value: form.memory, set: memory => set({ memory }), attributes: { autoFocus: true } }),
       h(TextField, {
         label: 'vCPUs', hint: times.vcpus ?? times.hardware, value: form.vcpus, set: vcpus => set({ vcpus: Number(vcpus) }),
         attributes: { type: 'number', min: 1, max: 240 },
       }),
       h(Maximums, { form, set, time: times.hardware })),
+    h(WarningList, { warnings: startWarnings }),
     h(Part, { title: 'Disks', time: times.disks }),
     h(ChangedDisks, { disks: form.disks, known, set: disks => set({ disks }), inUse }),
     h(Part, { title: 'CD-ROM drives', time: times.drives }),

@@ -36,7 +36,7 @@ function Grow({ label, disk }) {
     h('p', `The volume has ${bytes(disk.byteCount)}. VMs keep running while it grows. A volume cannot shrink.`),
     disk.grownByteCount ? h('p', `Its disk has grown to ${bytes(disk.grownByteCount)}.`)
       : !canResize && h('p', 'Enlarge the LUN or block device first. The new size then appears here.'),
-    canResize && h('div.fields', h(TextField, { label: 'New size (GiB)', unit: 'GiB', value: size, set: setSize })))
+    canResize && h('div.fields', h(TextField, { label: 'New size', unit: 'GiB', value: size, set: setSize })))
 }
 
 /** @param {Volume} volume */

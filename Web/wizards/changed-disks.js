@@ -38,9 +38,8 @@ const diskCells = (disks, known) => (/** @type {Disk} */ disk, /** @type {(part:
     }),
     h(QuantityInput, {
       value: disk.size, unit: 'GiB', set: size => change({ size: Number(size) }),
-      attributes: { 'aria-label': `Size of ${disk.name} in GiB`, 'aria-invalid': problem !== undefined },
+      attributes: { 'aria-label': `Size of ${disk.name}`, 'aria-invalid': problem !== undefined },
     }),
-    'GiB',
     modelSelect(`Bus of ${disk.name}`, busLabels, disk.bus, bus => change({ bus })),
     h('label', h('input', {
       type: 'checkbox', checked: Boolean(disk.isThin), disabled: disk.isKept, onChange: event => change({ isThin: event.target.checked }),

@@ -9,12 +9,13 @@ import { deploymentForm, maximumVMs, requestOf, rowsOf } from '../state/deployme
 import { diskNameProblem, hardwareOf } from '../state/machine-wish.js'
 import { isTemplate } from '../state/machines.js'
 import { order } from '../state/orders.js'
+import { useStartWarnings } from '../state/start-warning.js'
 import { useCluster } from '../state/store.js'
 import { tagProblem } from '../state/tags.js'
 import { Missing } from '../views/missing.js'
 import { counted } from '../words/numbers.js'
-import { CloudInitFields } from './cloud-init.js'
-import { nameProblem } from './machine-hardware.js'
+import { CloudInitFields, withPasswordHash } from './cloud-init.js'
+import { MemoryField, nameProblem } from './machine-hardware.js'
 import { VolumeField } from './volume-field.js'
 import { Problem, Wizard } from './wizard.js'
 
@@ -46,30 +47,36 @@ function DeployWizard({ template }) {
   const isCount = Number.isInteger(form.count) && form.count >= 1 && form.count <= maximumVMs
   const settingsProblem = isCount ? tagProblem(form.tags) : `Enter 1 to ${maximumVMs} VMs.`
   const lacksAddresses = isCount && items(form.cloudInit.address).some(address => !addressAfter(address, form.count - 1))
-  const guestProblem = cloudInitProblem(form.cloudInit) ?? (lacksAddresses ? 'The network ends before the last VM. Enter a lower address.' : undefined)
+  const guestProblem = cloudInitProblem(form.cloudInit, template)
+    ?? (lacksAddresses ? 'The network ends before the last VM. Enter a lower address.' : undefined)
   // The new VMs appear in the cluster before the node responds, and would conflict with their own rows.
   const [rowProblem] = isSending ? [] : rowsOf(form).flatMap((row, index) => {
     const problem = !row.name ? 'Enter a name.'
       : nameProblem(row.name, cluster) ?? diskNameProblem(row.name, template.disks) ?? addressProblem(row.address) ?? keyProblem(row.key)
     return problem ? `${row.name || `VM ${index + 1}`}: ${problem}` : []
   })
+  const warnings = useStartWarnings({ ...template, isTemplate: undefined, interfaces: [], memoryMiB: Math.round(form.memory * 1024) })
   const deploy = async () => {
     setRefusal('')
+    const cloudInit = await withPasswordHash(form.cloudInit, template, setRefusal)
+    if (!cloudInit) return
     setSending(true)
-    const result = await order(`Deploying VMs from ${name}`, 'POST', route('machines', name, 'deploy'), requestOf(form),
+    const result = await order(`Deploying VMs from ${name}`, 'POST', route('machines', name, 'deploy'), requestOf({ ...form, cloudInit }),
       { refused: setRefusal, accepted: () => go(pageOf('machines')), again: pageOf('machines', name, 'deploy') })
     setSending(false)
     if (result) drafts.delete(id)
-    else drafts.set(id, form)
+    else drafts.set(id, { ...form, cloudInit })
   }
   return h(Wizard, { title: 'Deploy VMs', note: name, cancel: pageOf('machines', name), steps: [
     {
       title: 'Name and hardware', isReady: Boolean(form.name) && !settingsProblem && form.memory > 0 && form.vcpus > 0,
-      show: () => together(h(Settings, { template, form, set }), h(Problem, { text: settingsProblem })),
+      show: () => together(h(Settings, { template, form, set }), h(WarningList, { warnings }), h(Problem, { text: settingsProblem })),
     },
     {
       title: 'Cloud-init', isReady: !guestProblem,
-      show: () => together(h(CloudInitFields, { template, form: form.cloudInit, set: cloudInit => set({ cloudInit }) }), h(Problem, { text: guestProblem })),
+      show: () => together(
+        h(CloudInitFields, { template, isWindows: template.guest === 'windows', form: form.cloudInit, set: cloudInit => set({ cloudInit }) }),
+        h(Problem, { text: guestProblem })),
     },
     {
       title: 'Confirmation', word: `Create ${counted(form.count, 'VM')}`, next: deploy, isReady: !rowProblem,
@@ -87,10 +94,10 @@ function Settings({ template, form, set }) {
       value: form.name, set: name => set({ name }), attributes: { autoFocus: true },
     }),
     h(TextField, { label: 'Number of VMs', value: form.count, set: count => set({ count: Number(count) }), attributes: { min: 1, max: maximumVMs } }),
-    h(TextField, { label: 'Memory (GiB)', value: form.memory, unit: 'GiB', set: memory => set({ memory: Number(memory) }) }),
+    h(MemoryField, { value: form.memory, set: memory => set({ memory }) }),
     h(TextField, { label: 'vCPUs', value: form.vcpus, set: vcpus => set({ vcpus: Number(vcpus) }), attributes: { min: 1, max: 240 } }),
     template.disks[0] && h(TextField, {
-      label: `Disk ${template.disks[0].name} (GiB)`, value: form.diskSize, unit: 'GiB', set: size => set({ diskSize: Number(size) }),
+      label: `Size of disk ${template.disks[0].name}`, value: form.diskSize, unit: 'GiB', set: size => set({ diskSize: Number(size) }),
     }),
     h(VolumeField, { value: form.volume, set: volume => set({ volume }) }),
     h(ChoiceField, {
@@ -108,7 +115,7 @@ function Confirmation({ template, form, set }) {
     'aria-label': `${label} of VM ${index + 1}`, placeholder, value: rows[index][field],
     onChange: event => set({ edits: { ...form.edits, [index]: { ...form.edits[index], [field]: event.target.value } } }),
   })
-  const hasLogin = rows.every(row => row.key)
+  const hasLogin = rows.every(row => row.key) || form.cloudInit.password
     || [template.cloudInit, requestOf(form)].some(seed => seed?.sshKeys?.length || seed?.passwordHash || seed?.userData)
   return together(
     h('p', 'Each VM gets a full copy of the disks, and its name as its host name. You can change its name and address, and add its own SSH key.'),

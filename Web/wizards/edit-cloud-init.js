@@ -2,12 +2,13 @@ import { h, together, useState } from '../parts/element.js'
 import { CheckField, TextField } from '../parts/fields.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
-import { keyProblem, seedForm, seedRequest, windowsAccountHint } from '../state/cloud-init.js'
+import { keyProblem, passwordProblem, seedForm, seedRequest, windowsAccountHint } from '../state/cloud-init.js'
 import { wantedOf } from '../state/machine-change.js'
 import { order } from '../state/orders.js'
 import { pause } from '../state/pause.js'
 import { current, until, useCluster } from '../state/store.js'
 import { Missing } from '../views/missing.js'
+import { PasswordField, withPasswordHash } from './cloud-init.js'
 import { Problem, Wizard, reloadable } from './wizard.js'
 
 /** @param {VMDefinition} definition */
@@ -29,11 +30,13 @@ function Editor({ vm, reload }) {
   const [form, setForm] = useState(() => seedForm(basis))
   const [problem, setProblem] = useState('')
   const { name } = basis
-  const invalid = form.isEnabled ? keyProblem(form.keys + form.userData) : undefined
+  const invalid = form.isEnabled ? keyProblem(form.keys + form.userData) ?? passwordProblem(form) : undefined
   const isChanged = JSON.stringify(form) !== JSON.stringify(seedForm(basis))
   const save = async () => {
     setProblem('')
-    const change = seedRequest(form, basis)
+    const hashed = form.isEnabled ? await withPasswordHash(form, basis, setProblem) : form
+    if (!hashed) return
+    const change = seedRequest(hashed, basis)
     const path = route('machines', name, 'definition')
     if (!await order(`Changing ${name}`, 'POST', path, change, { refused: setProblem })) return
     // The next action on the VM needs the new definition as its basis.
@@ -43,7 +46,8 @@ function Editor({ vm, reload }) {
     })])
     go(pageOf('machines', name))
   }
-  const ignored = basis.guest === 'windows' ? windowsAccountHint : undefined
+  const isWindows = basis.guest === 'windows'
+  const storedHash = basis.cloudInit?.passwordHash
   const hidden = current().session?.seesSomeMachines ? ' Your role cannot see the stored value. An empty field keeps it.' : ''
   /** @param {Exclude<keyof typeof form, 'isEnabled'>} key @param {string} label @param {string} hint @param {number} [rows] */
   const field = (key, label, hint, rows) => h(TextField, {
@@ -57,10 +61,16 @@ function Editor({ vm, reload }) {
         ? 'The settings apply to VMs that you deploy later.'
         : 'cloud-init applies these settings at the first boot. To apply them again, run "cloud-init clean" in the guest, shut down the VM and start it. This also replaces its SSH host keys.'),
       h(CheckField, { label: 'Use cloud-init', isOn: form.isEnabled, set: isEnabled => setForm({ ...form, isEnabled }) }),
+      form.isEnabled && isWindows && h('p', windowsAccountHint),
+      form.isEnabled && storedHash && h(CheckField, {
+        label: 'Remove the stored password', isOn: !form.passwordHash, set: isOn => setForm({ ...form, passwordHash: isOn ? '' : storedHash }),
+      }),
       form.isEnabled && h('div.fields',
-        field('user', 'Guest account', ignored ?? 'Leave empty for the default account of the image.'),
+        (!isWindows || basis.cloudInit?.user) && field('user', 'Guest account', 'Leave empty for the default account of the image.'),
+        !isWindows && h(PasswordField, {
+          value: form.password, set: password => setForm({ ...form, password }), hasPassword: Boolean(form.passwordHash), note: hidden,
+        }),
         field('keys', 'SSH public keys', 'One key on each line.', 3),
-        field('passwordHash', 'Password hash', ignored ?? `Create it with "openssl passwd -6".${hidden}`),
         field('network', 'Network configuration', 'Version 1 or 2, in YAML or JSON. Leave empty for DHCP.', 8),
         field('userData', 'User data', `Starts with #cloud-config, or is a script.${hidden}`, 8)),
       h(Problem, invalid ? { text: invalid } : { text: problem, reload })),

@@ -12,7 +12,7 @@ export function Maximums({ form, set, time = '' }) {
   const problems = maximumProblems(form)
   return together(
     h(TextField, {
-      label: 'Maximum memory (GiB)', hint: problems.memory ?? `Lets you add memory while the VM runs. ${time}`,
+      label: 'Maximum memory', hint: problems.memory ?? `Lets you add memory while the VM runs. ${time}`,
       value: form.maxMemory ?? '', set: maxMemory => set({ maxMemory }), unit: 'GiB',
       attributes: { placeholder: 'No hot-add', 'aria-invalid': problems.memory !== undefined },
     }),

@@ -1,7 +1,10 @@
-import { h, together } from '../parts/element.js'
+import { h, together, useId } from '../parts/element.js'
+import { Bar } from '../parts/bar.js'
 import { ChoiceField, TextField } from '../parts/fields.js'
-import { useImages } from '../state/images.js'
-import { bytes } from '../words/numbers.js'
+import { refusal } from '../state/session.js'
+import { useStore } from '../state/store.js'
+import { uploadTitle } from '../state/upload.js'
+import { bytes, percent } from '../words/numbers.js'
 
 /** @typedef {import('../state/machine-wish.js').MachineWish} MachineWish */
 
@@ -9,27 +12,47 @@ import { bytes } from '../words/numbers.js'
 const root = '/'
 
 /**
- * What a new machine begins with.
- * @param {{ wish: MachineWish, set: (part: Partial<MachineWish>) => void }} props
+ * Selects or uploads the installation media or the source image of a new VM.
+ * @param {{
+ *   wish: MachineWish, set: (part: Partial<MachineWish>) => void, images: ImageStatus[], uploading?: File, upload: (file: File) => void
+ * }} props images: the complete images of the library
  */
-export function ImageFields({ wish: { image, cdrom, disks: [first] }, set }) {
-  const images = (useImages().answer ?? []).filter(image => image.digest)
-  const chosen = images.find(({ name }) => name === image)
-  const isTooLarge = chosen && first && chosen.byteCount > first.size * 2 ** 30
+export function ImageFields({ wish: { image, cdrom }, set, images, uploading, upload }) {
   const options = images.map(({ name, byteCount }) => /** @type {[string, string]} */ ([name, `${name}, ${bytes(byteCount)}`]))
   return together(
+    h(ChoiceField, { label: 'Installation media', value: cdrom, set: cdrom => set({ cdrom }), options: [['', 'None'], ...options] }),
+    h(UploadField, { uploading, upload }),
     h(ChoiceField, {
       label: 'Source image', value: image.startsWith(root) ? root : image, set: image => set({ image }),
-      hint: isTooLarge ? `Disk ${first.name} is too small for this image.` : undefined,
+      hint: 'Copies an installed system, such as a cloud image, to the first disk.',
       options: [['', 'None (empty disk)'], ...options, [root, 'File on this node…']],
     }),
     image.startsWith(root) && h(TextField, {
       label: 'Image path', value: image, set: path => set({ image: root + path.replace(/^\/+/, '') }),
       hint: 'The absolute path of a disk image on the node that serves this page.',
-    }),
-    h(ChoiceField, {
-      label: 'CD-ROM drive', value: cdrom, set: cdrom => set({ cdrom }),
-      hint: cdrom && !image ? 'The VM boots from the CD-ROM until an operating system is installed on its first disk.' : undefined,
-      options: [['', 'None'], ...options],
     }))
+}
+
+/** @param {{ uploading?: File, upload: (file: File) => void }} props */
+function UploadField({ uploading, upload }) {
+  const id = useId()
+  const denial = useStore(state => refusal(state.session, 'administrator'))
+  return together(
+    h('label', { htmlFor: id }, 'Upload an ISO file'),
+    uploading ? h(UploadProgress, { file: uploading }) : h('div', h('input.file', {
+      id, type: 'file', disabled: Boolean(denial), onChange: event => { if (event.target.files?.[0]) upload(event.target.files[0]) },
+    })),
+    h('p.hint', denial ?? 'Adds the file to the image library and selects it. You can also upload a disk image.'))
+}
+
+/** @param {{ file: File }} props */
+function UploadProgress({ file }) {
+  const transfer = useStore(state => state.orders.find(({ title, problem }) => title === uploadTitle(file) && !problem))
+  if (!transfer) return h('div', { role: 'status' }, 'Copying ', h('bdi', file.name), ' to the image library…')
+  const { fraction = 0, step, cancel } = transfer
+  return h('div',
+    h('p.row', h('span', 'Uploading ', h('bdi', file.name), `: ${percent(fraction)} of ${bytes(file.size)}`),
+      h('button.button.is-slim', { onClick: cancel }, 'Cancel upload')),
+    h(Bar, { part: fraction, label: uploadTitle(file), isMoving: true, isWide: true }),
+    step && h('p.quiet', step))
 }

@@ -52,7 +52,7 @@ function VMSettings({ entry: { label, preview, error }, overrides, set }) {
     h('div.fields', { role: 'group', 'aria-label': label },
       h(TextField, { label: 'Name', hint: problem, value: name, set: name => set({ name }), attributes: { 'aria-invalid': Boolean(problem) } }),
       h(TextField, {
-        label: 'Memory (GiB)', unit: 'GiB', value: overrides.memoryGiB ?? '', set: memoryGiB => set({ memoryGiB }),
+        label: 'Memory', unit: 'GiB', value: overrides.memoryGiB ?? '', set: memoryGiB => set({ memoryGiB }),
         attributes: { placeholder: 'Same as source' },
       }),
       choice('firmware', 'Firmware', [['bios', 'BIOS'], ['uefi', 'UEFI']]),

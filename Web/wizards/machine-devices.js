@@ -3,20 +3,15 @@ import { QuantityInput } from '../parts/fields.js'
 import { linkLabel, newAdapter } from '../state/adapters.js'
 import { busLabels, modelLabels } from '../words/device-models.js'
 import { nextName } from '../words/names.js'
-import { ImageFields } from './image-fields.js'
 import { modelSelect } from './model-select.js'
 import { Rows } from './rows.js'
-import { VolumeField } from './volume-field.js'
 
 /** @typedef {import('../state/machine-wish.js').MachineWish} MachineWish */
 /** @typedef {MachineWish['disks'][0]} Disk */
 /** @typedef {MachineWish['interfaces'][0]} Adapter */
 
 /** @param {{ wish: MachineWish, set: (part: Partial<MachineWish>) => void, bridges: string[] }} props */
-export const DisksAndNetworks = ({ wish, wish: { volume, disks, interfaces }, set, bridges }) => together(
-  h('div.fields',
-    h(VolumeField, { value: volume, set: volume => set({ volume }) }),
-    h(ImageFields, { wish, set })),
+export const DisksAndNetworks = ({ wish: { disks, interfaces }, set, bridges }) => together(
   h('h3', 'Disks'),
   h(Rows, {
     rows: disks, set: (/** @type {Disk[]} */ disks) => set({ disks }), cells: diskCells,
@@ -31,8 +26,7 @@ export const DisksAndNetworks = ({ wish, wish: { volume, disks, interfaces }, se
 /** @param {Disk} disk @param {(part: Partial<Disk>) => void} change */
 const diskCells = (disk, change) => together(
   h('input.input', { 'aria-label': 'Disk name', value: disk.name, onChange: event => change({ name: event.target.value }) }),
-  h(QuantityInput, { value: disk.size, unit: 'GiB', set: size => change({ size: Number(size) }), attributes: { 'aria-label': 'Size (GiB)' } }),
-  'GiB',
+  h(QuantityInput, { value: disk.size, unit: 'GiB', set: size => change({ size: Number(size) }), attributes: { 'aria-label': `Size of ${disk.name}` } }),
   modelSelect('Disk bus', busLabels, disk.bus, bus => change({ bus })),
   h('label', { title: 'A thin-provisioned disk uses space on its volume only as data is written, and supports snapshots.' },
     h('input', { type: 'checkbox', checked: disk.isThin, onChange: event => change({ isThin: event.target.checked }) }), ' Thin'))

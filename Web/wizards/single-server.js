@@ -42,7 +42,7 @@ export function SingleServer({ node }) {
           h(TextField, { label: 'Cluster name', hint: 'Use lowercase letters, digits and hyphens. You cannot rename it.', value: name, set: setName }),
           h(TextField, { label: 'Volume path', hint: 'An empty directory, a new file, or an empty disk such as /dev/sdb.', value: path, set: setPath }),
           h(TextField, {
-            label: 'Size (GiB)', unit: 'GiB', value: size, set: setSize,
+            label: 'Size', unit: 'GiB', value: size, set: setSize,
             hint: 'The default is half of the free space, or the whole disk. The volume can grow, but not shrink.',
           })),
         h(Problem, { text: refusal || (isDefaultPath && !size ? host.volumeProblem : undefined) }),

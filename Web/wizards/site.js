@@ -30,7 +30,7 @@ function useGrant(current) {
   }
   const fields = together(
     h(TextField, {
-      label: 'Quota (GiB)', hint: 'Space in this cluster for replicas from the other site. Failback and moves need it too.', value: quota,
+      label: 'Quota', hint: 'Space in this cluster for replicas from the other site. Failback and moves need it too.', value: quota,
       set: quota => setTyped({ ...typed, quota }), unit: 'GiB',
     }),
     h(TextField, {

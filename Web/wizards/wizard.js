@@ -5,6 +5,7 @@ import { focusOn } from '../parts/focus.js'
 import { HelpLink } from '../parts/help-link.js'
 import { go, replace, useAddress } from '../state/address.js'
 import { useStore } from '../state/store.js'
+import { useLeaveGuard } from './leave-guard.js'
 
 /**
  * @typedef {object} Step
@@ -27,6 +28,10 @@ export function Wizard({ title, note, cancel, steps }) {
   const isFirst = useRef(true)
   const step = steps[at - 1] ?? steps[0]
   const hasSteps = steps.length > 1
+  const input = useRef({ isEntered: false, isSubmitted: false }).current
+  const discard = () => { input.isEntered = false }
+  // A step with its own buttons shows progress or a result. Submitted input is at risk again only if the node has rejected it.
+  useLeaveGuard(() => input.isEntered && !work && !step.buttons && (!input.isSubmitted || Boolean(document.querySelector('.body .refused'))), discard)
   useTitle(title)
   useEffect(() => offer([]))
   // What was chosen lives as long as the page. Opened anew, a wizard begins at its first step, unless work is under way.
@@ -34,12 +39,14 @@ export function Wizard({ title, note, cancel, steps }) {
   useEffect(() => {
     if (!isFirst.current) focusOn('.body h2')
     isFirst.current = false
+    input.isSubmitted = false
   }, [at])
   const canGoOn = !step.buttons && step.isReady !== false && !isBusy
   const next = async () => {
     const invalid = /** @type {HTMLInputElement | null} */ (document.querySelector('.body :is(.quantity, .join-token):invalid'))
     if (invalid) return void invalid.reportValidity()
     setBusy(true)
+    input.isSubmitted = Boolean(step.next)
     await (step.next ?? (() => goTo(at + 1)))()
     setBusy(false)
   }
@@ -50,13 +57,13 @@ export function Wizard({ title, note, cancel, steps }) {
       h('h1', title, note && h('small', note)),
       hasSteps && h('ol', steps.map(({ title }, index) =>
         h('li', { key: title, className: index + 1 < at && 'is-done', 'aria-current': index + 1 === at ? 'step' : undefined }, title)))),
-    h('div.body', { key: at },
+    h('div.body', { key: at, onChange: () => Object.assign(input, { isEntered: true, isSubmitted: false }) },
       !isLive && h(Disconnected),
       h('h2', { tabIndex: -1 }, step.title),
       step.show()),
     h('div.buttons', step.buttons ? step.buttons() : together(
       at > 1 ? h('button.button', { onClick: () => goTo(at - 1) }, 'Back') : h('span'),
-      h('a.button', { href: cancel }, 'Cancel'),
+      h('a.button', { href: cancel, onClick: discard }, 'Cancel'),
       h('button.button.is-primary', { onClick: next, disabled: !canGoOn }, step.word ?? 'Next'))),
     h(HelpLink, {}))
 }

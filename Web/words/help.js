@@ -29,7 +29,7 @@ export const helpSections = {
   'machines/serial': 'managing-vms.md#display-and-serial-console',
   'machines/policy': 'high-availability.md#set-the-policy',
   template: 'templates.md',
-  'create-machine': 'vm-definitions.md',
+  'create-machine': 'managing-vms.md#create-a-vm-in-the-web-console',
   'deleted-machines': 'managing-vms.md#undelete-a-vm',
   import: 'importing-vms.md',
   imports: 'warm-import.md#cut-over',

@@ -29,3 +29,13 @@ export function imageNameOf(path) {
   while (endings.test(name)) name = name.replace(endings, '')
   return name.replace(/[^a-z0-9]+/g, '-').replace(/^-/, '').slice(0, longestImageName).replace(/-$/, '')
 }
+
+/**
+ * An image name for a file that no image has yet: debian-12, or else debian-12-1.
+ * @param {string} path
+ * @param {{ name: string }[]} images
+ */
+export function unusedImageName(path, images) {
+  const name = imageNameOf(path) || 'image'
+  return images.some(image => image.name === name) ? nextName(name.slice(0, longestImageName - 4).replace(/-*$/, '-'), images) : name
+}

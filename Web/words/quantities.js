@@ -70,3 +70,12 @@ export function parseQuantity(text, unit) {
   const compact = text.replace(/\s/g, '').replace(/^\+/, '')
   return /^[\d.]+(e\d)?$/.test(compact) ? Number(compact) : units[unit].parse(compact)
 }
+
+/**
+ * Formats a size exactly, in the largest unit that gives a whole number: 128 MiB, 2 GiB, 4 TiB. `parseQuantity` accepts the result.
+ * @param {number} gibibytes
+ */
+export function sizeText(gibibytes) {
+  const size = Math.round(gibibytes * 1024)
+  return size % 1024 ? `${size} MiB` : size && size % 2 ** 20 === 0 ? `${size / 2 ** 20} TiB` : `${size / 1024} GiB`
+}
