@@ -27,7 +27,7 @@ export function TaskRow({ task }) {
   const details = task.problem ?? taskProgress(task)
   return h('tr',
     h('td', { title: `Task ${task.id.slice(0, 8).toLowerCase()}` }, page ? h('a', { href: page }, title) : title, details && h('p.small.quiet', h('bdi', details))),
-    h('td', h(ConditionText, { is: taskCondition(task) }), ' ', h(TaskBar, { task })),
+    h('td', h(ConditionText, { is: taskCondition(task) }), ' ', h(TaskBar, { task }), h('p.small.quiet.on-phone', moment(startedAt))),
     h('td.less', userOf(task)),
     h('td.less', task.node),
     h('td.less', h('time', { dateTime: startedAt, title: `${dateOf(startedAt)}, ${clock(startedAt)}` }, moment(startedAt))),

@@ -30,6 +30,8 @@ function NodeColumn({ member, cluster }) {
   const isOnlyNode = cluster.status?.nodes.length === 1
   const total = node.facts?.memoryTotalMiB
   const used = mebibytes(memoryOf(machines))
+  // The node adds one value per minute after its service starts.
+  const period = load && load.history.length < 60 ? `last ${Math.max(load.history.length, 1)} min` : 'last hour'
   const details = [is.word, isCoordinator && !isOnlyNode && 'coordinator'].filter(Boolean).join(', ')
   return h('li.voter', { className: !isPresent && 'is-away' },
     h('div.seat', h(Sign, { name: is.sign, tone: is.tone, word: hidesQuorum(cluster) ? undefined : member.votes ? 'Has a vote' : 'Has no vote' })),
@@ -39,8 +41,8 @@ function NodeColumn({ member, cluster }) {
     h(Rack, { node: name, machines, arriving, total: total ?? 0, isAbsent: !isPresent }),
     h('div.load',
       h('p', h('b', total ? outOf(used, mebibytes(total)) : used), `${machines.length} ${isPresent ? 'running' : 'assigned'}`),
-      load && h(Spark, { values: load.history, top: 1, label: `CPU usage of ${name} in the last hour` }),
-      load && h('p', h('b', `CPU ${percent(load.cpu)}`), 'last hour')),
+      load && h(Spark, { values: [...load.history, load.cpu], top: 1, label: `CPU usage of ${name} in the ${period}` }),
+      load && h('p', h('b', `CPU ${percent(load.cpu)}`), period)),
     h('div.then', isPresent || member.state === 'isolated' ? h(Impact, { impact: impactOf(name, cluster), isOnlyNode }) : together(
       h('b', h(ConditionSign, { is }), is.word),
       h('small', machines.length ? `${counted(machines.length, 'VM')} waiting for failover` : 'No VMs remain on this node'))))

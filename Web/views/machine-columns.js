@@ -51,7 +51,7 @@ export function machineColumns(cluster, hasTags) {
       },
     },
     {
-      title: 'Protection', width: width(9, 7.75), className: 'less', order: machine => protectionSummary(protectionOf(machine, cluster)).word,
+      title: 'Protection', width: width(9, 8.25), className: 'less', order: machine => protectionSummary(protectionOf(machine, cluster)).word,
       cell: machine => h(ProtectionCell, { protection: protectionOf(machine, cluster) }),
     },
     {
@@ -63,7 +63,7 @@ export function machineColumns(cluster, hasTags) {
       cell: machine => machine.machine.definition.vcpus,
     },
     {
-      title: 'CPU', width: width(isCompact ? 3.75 : 7, 3), className: 'less',
+      title: 'CPU', width: width(isCompact ? 3.75 : 7, 3.125), className: isCompact ? 'number less' : 'less',
       order: machine => loads.get(nameOf(machine))?.cpu ?? -1, cell: machine => {
         const part = loads.get(nameOf(machine))?.cpu
         return part !== undefined && together(!isCompact && h(Bar, { part }), percent(part))

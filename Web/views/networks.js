@@ -30,19 +30,20 @@ export function Networks() {
     note: selected || !networks?.length ? undefined : 'Select a VM network to see its actions.',
   },
     h(Heading, { title: 'Networks', note }),
-    h('table.by-node',
+    h('table.by-node.stacked',
       h('thead', h('tr', h('th', 'Network'), nodes.map(node => h('th', { key: node.name }, node.name)))),
       h('tbody', h('tr', h('th', { scope: 'row' }, h('b', 'Cluster')), nodes.map(node =>
-        h('td', { key: node.name }, h(ConditionText, { is: node.facts ? good(node.address) : bad(node.address) })))))),
+        h('td', { key: node.name, 'data-title': node.name }, h(ConditionText, { is: node.facts ? good(node.address) : bad(node.address) })))))),
     h(MachineNetworks, { nodes: nodes.map(node => node.name), networks, problem, selected, select }),
     h('section',
       h('h2.subhead', 'Host bridges', h('span.quiet', 'A VM can migrate only to nodes that have its bridges.')),
-      bridges.length === 0 ? h('p.quiet', 'No node has a bridge.') : h('table.by-node',
+      bridges.length === 0 ? h('p.quiet', 'No node has a bridge.') : h('table.by-node.stacked',
         h('thead', h('tr', h('th', 'Bridge'), h('th', 'Used by'), nodes.map(node => h('th', { key: node.name }, node.name)))),
         h('tbody', bridges.map(bridge => h('tr', { key: bridge },
           h('th', { scope: 'row' }, h('b', bridge)),
-          h('td', usersOf(bridge, cluster)),
-          nodes.map(node => h('td', { key: node.name }, h(ConditionText, { is: bridgeAt(node, bridge) })))))))))
+          h('td', { 'data-title': 'Used by' }, usersOf(bridge, cluster)),
+          nodes.map(node =>
+            h('td', { key: node.name, 'data-title': node.name }, h(ConditionText, { is: bridgeAt(node, bridge) })))))))))
 }
 
 const pauseBetweenLooks = 5000
@@ -56,7 +57,7 @@ function MachineNetworks({ nodes, networks, problem, selected, select }) {
     h('h2.subhead', 'VM networks', h('span.quiet', 'A VM can migrate only to nodes that have its networks.')),
     !networks && h('p.quiet', problem ?? 'Loading…'),
     networks?.length === 0 && h('p', 'No VM networks are defined.'),
-    Boolean(networks?.length) && h('table.by-node',
+    Boolean(networks?.length) && h('table.by-node.stacked',
       h('thead', h('tr', h('th', 'Network'), h('th', 'VMs'), h('th', 'Traffic'), nodes.map(node => h('th', { key: node }, node)))),
       h('tbody', networks?.map(({ network, machines, nodes: reach }) => h('tr', { key: network.name },
         h('th', { scope: 'row' },
@@ -64,9 +65,9 @@ function MachineNetworks({ nodes, networks, problem, selected, select }) {
             h('input', { type: 'radio', name: 'network', checked: network === selected?.network, onChange: () => select(network.name) }),
             ' ', h('b', network.name)),
           h('br'), h('small.quiet', aboutNetwork(network))),
-        h('td', machines.length ? some(machines) : '-'),
-        h('td', bandwidth(Object.values(reach).reduce((sum, one) => sum + (one.bytesPerSecond ?? 0), 0))),
-        nodes.map(node => h('td', { key: node }, h(ConditionText, { is: networkAt(reach[node]) }),
+        h('td', { 'data-title': 'VMs' }, machines.length ? some(machines) : '-'),
+        h('td', { 'data-title': 'Traffic' }, bandwidth(Object.values(reach).reduce((sum, one) => sum + (one.bytesPerSecond ?? 0), 0))),
+        nodes.map(node => h('td', { key: node, 'data-title': node }, h(ConditionText, { is: networkAt(reach[node]) }),
           reach[node]?.problem && h('p.small.quiet', reach[node].problem))))))))
 }
 
