@@ -1,6 +1,4 @@
-import ClusterAPI
 import ClusterModel
-import Foundation
 
 extension Browser {
     /// How long the frames took that the browser drew meanwhile, in milliseconds, the shortest first.

@@ -1,4 +1,3 @@
-import ClusterAPI
 import ClusterModel
 
 extension Browser {

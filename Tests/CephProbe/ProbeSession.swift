@@ -1,8 +1,6 @@
 import Ceph
 import ClusterModel
 import EmulatedDisks
-import Foundation
-import ReservationRules
 import SCSI
 
 struct ProbeFailure: Error, CustomStringConvertible { var description: String }

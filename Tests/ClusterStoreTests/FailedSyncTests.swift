@@ -1,8 +1,6 @@
 import Foundation
 import Testing
 
-@testable import StoreWriter
-
 /// Goal: a sync that failed costs nothing that was acknowledged before or after it.
 ///
 /// Method: a real file system on a loop device whose backing memory is full for a while, so that blocks which are new to it cannot be written.

@@ -1,7 +1,5 @@
 import ClusterAPI
 import ClusterModel
-import Foundation
-import Lab
 import NodeClient
 import Testing
 

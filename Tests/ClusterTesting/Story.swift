@@ -2,7 +2,6 @@ import ClusterModel
 import Lab
 import LabTesting
 import NodeClient
-import Testing
 
 /// Plays one story on the lab of its suite.
 ///

@@ -1,7 +1,6 @@
 import ClusterModel
 import Foundation
 import Lab
-import Testing
 
 /// Faults and repairs in an order that a seed decides. Whatever was open in between, in the end all nodes are, with the same configuration.
 ///

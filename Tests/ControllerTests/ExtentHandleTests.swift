@@ -1,6 +1,4 @@
 import ClusterModel
-import Foundation
-import NodeContext
 import SCSI
 import Testing
 

@@ -1,9 +1,7 @@
 import ClusterAPI
 import ClusterModel
-import ClusterRules
 import MachineRules
 import Membership
-import NodeContext
 import QEMU
 import Testing
 

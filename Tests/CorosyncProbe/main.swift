@@ -1,4 +1,3 @@
-import Corosync
 import Foundation
 
 // corosync-probe - the Corosync client at work inside a test node's namespaces, for CorosyncTests and by hand.

@@ -1,4 +1,3 @@
-import ISCSI
 import NBD
 import SCSI
 import Testing

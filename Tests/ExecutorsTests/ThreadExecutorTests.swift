@@ -1,6 +1,5 @@
 import Executors
 import Foundation
-import Synchronization
 import TestSupport
 import Testing
 

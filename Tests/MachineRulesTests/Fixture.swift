@@ -1,6 +1,5 @@
 import ClusterModel
 import Foundation
-import MachineRules
 import TestSupport
 
 /// A machine and the nodes around it.

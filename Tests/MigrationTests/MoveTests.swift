@@ -1,5 +1,4 @@
 import ClusterModel
-import Foundation
 import Lab
 import LabTesting
 import NodeClient

@@ -1,7 +1,6 @@
 import ClusterModel
 import Foundation
 import NodeClient
-import NodeServer
 import Testing
 
 @testable import ClusterAPI

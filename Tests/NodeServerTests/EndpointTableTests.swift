@@ -3,7 +3,6 @@ import ClusterModel
 import Foundation
 import HTTPTypes
 import Hummingbird
-import NodeClient
 import TestSupport
 import Testing
 

@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
-import NodeServer
 import Testing
 
 @Suite("apus vm import", .serialized, .timeLimit(.minutes(1)))

@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
-import NodeServer
 import Testing
 
 /// Goal: a copy over SSH is whole and of one state of the disk, whatever happens to the connection and to the machine meanwhile.

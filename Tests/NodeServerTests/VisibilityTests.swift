@@ -3,8 +3,6 @@ import ClusterModel
 import Foundation
 import Testing
 
-@testable import NodeServer
-
 @Suite("What each role may see and name", .timeLimit(.minutes(2)))
 struct VisibilityTests {
     /// Parts of ``Samples`` that open something: a password's hash, what a cloud image is told, options of a fence device.

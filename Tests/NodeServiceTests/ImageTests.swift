@@ -6,7 +6,6 @@ import NodeStorage
 import TestSupport
 import Testing
 import VMDefinitions
-import VMRuntime
 
 @Suite("Images for new machines")
 struct ImageTests {

@@ -1,7 +1,6 @@
 import Foundation
 import Glibc
 import QMP
-import Synchronization
 import Testing
 
 /// Sockets that are late, missing, busy or not sockets.

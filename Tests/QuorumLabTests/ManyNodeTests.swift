@@ -1,8 +1,6 @@
-import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
-import TestSupport
 import Testing
 
 @testable import ClusterTesting

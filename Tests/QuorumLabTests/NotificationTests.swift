@@ -1,6 +1,5 @@
 import ClusterAPI
 import ClusterModel
-import Foundation
 import Lab
 import LabTesting
 import NodeClient

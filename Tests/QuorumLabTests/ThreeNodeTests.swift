@@ -2,8 +2,6 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
-import NodeClient
-import TestSupport
 import Testing
 
 @testable import ClusterTesting

@@ -4,7 +4,6 @@ import Lab
 import LabTesting
 import NodeClient
 import SeededRandom
-import Synchronization
 import TestSupport
 import Testing
 

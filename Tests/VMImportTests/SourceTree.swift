@@ -1,5 +1,3 @@
-import Foundation
-
 /// The settings of a source VM in a form that a test can change, and write in each file format.
 struct SourceTree {
     var name: String

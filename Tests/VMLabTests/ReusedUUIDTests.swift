@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
-import NodeClient
 import Testing
 
 @testable import ClusterTesting

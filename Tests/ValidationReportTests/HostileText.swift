@@ -1,5 +1,4 @@
 import ClusterModel
-import Foundation
 import Validation
 
 /// What a disk, a firmware or another node may call itself.

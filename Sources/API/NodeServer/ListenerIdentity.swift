@@ -1,4 +1,3 @@
-import ClusterAPI
 import NIOCore
 import NIOSSL
 import NodeIdentity

@@ -3,7 +3,6 @@ import Executors
 import Foundation
 import Hummingbird
 import HummingbirdCore
-import Logging
 import NIOCore
 import NIOFoundationEssentialsCompat
 import ServiceLifecycle

@@ -1,5 +1,3 @@
-import Foundation
-
 /// The commands that import errors recommend.
 ///
 /// A command never changes its source, and each disk gets its own output file. It names the source format, because `qemu-img` would

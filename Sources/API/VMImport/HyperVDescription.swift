@@ -1,6 +1,5 @@
 import ClusterModel
 import Foundation
-import VMDefinitions
 
 /// A machine of Hyper-V in the words of PowerShell: `Get-VM web | ConvertTo-Json -Depth 4 > web.json`. Its own file (`.vmcx`) has no published format.
 ///

@@ -1,5 +1,4 @@
 import ClusterModel
-import Foundation
 import VMDefinitions
 
 /// Which file is the image of which disk, and whether it can be.

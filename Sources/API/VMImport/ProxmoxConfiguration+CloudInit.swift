@@ -1,6 +1,5 @@
 import ClusterModel
 import Foundation
-import VMDefinitions
 
 /// The cloud-init settings of a Proxmox VE VM (qm.conf(5), "Cloud-Init").
 extension ProxmoxConfiguration {

@@ -1,5 +1,4 @@
 import ClusterModel
-import VMDefinitions
 
 /// One setting of a source VM, with the settings below it: an XML element or attribute, a key, or a property.
 ///

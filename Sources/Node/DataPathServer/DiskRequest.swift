@@ -1,4 +1,3 @@
-import ClusterModel
 import NBD
 
 /// What a machine wants of a disk, until it has its answer.

@@ -1,5 +1,4 @@
 import ClusterModel
-import DataPath
 import Foundation
 import SCSI
 

@@ -3,7 +3,6 @@ import ClusterModel
 import ClusterRules
 import Executors
 import Logging
-import Membership
 import NodeContext
 
 /// Nodes that are to have no machines: those that run are moved away, live where that is possible.

@@ -1,9 +1,7 @@
 import ClusterModel
 import ClusterRules
 import Executors
-import Foundation
 import Logging
-import Membership
 import NodeContext
 
 /// Tells isolated nodes from failed ones before they are fenced.

@@ -2,7 +2,6 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Logging
-import Membership
 import NodeContext
 import NodeStorage
 

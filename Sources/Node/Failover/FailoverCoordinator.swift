@@ -1,8 +1,6 @@
-import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Executors
-import Foundation
 import Logging
 import Membership
 import NodeContext

@@ -4,7 +4,6 @@ import ClusterRules
 import Heartbeat
 import Logging
 import Membership
-import NodeClient
 import NodeContext
 import Watchdog
 

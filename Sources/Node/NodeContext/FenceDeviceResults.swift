@@ -1,7 +1,6 @@
 import ClusterModel
 import ClusterRules
 import DurableFiles
-import Executors
 import Foundation
 import Logging
 import Synchronization

@@ -1,6 +1,3 @@
-import ClusterAPI
-import ClusterModel
-import ClusterRules
 import Executors
 import MachineRules
 import Membership

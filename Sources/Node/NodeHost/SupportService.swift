@@ -1,8 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import Executors
-import Foundation
-import NodeClient
 import NodeContext
 import Processes
 

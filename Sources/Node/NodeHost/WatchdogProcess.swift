@@ -1,10 +1,8 @@
-import ClusterAPI
 import ClusterModel
 import Executors
 import Foundation
 import Heartbeat
 import Logging
-import Membership
 import QEMU
 import Watchdog
 

@@ -3,7 +3,6 @@ import ClusterModel
 import DataPath
 import Executors
 import Foundation
-import NodeClient
 import NodeContext
 import NodeStorage
 import VMRuntime

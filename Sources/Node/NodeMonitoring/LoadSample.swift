@@ -2,7 +2,6 @@ import ClusterModel
 import DataPath
 import Foundation
 import NodeHost
-import QEMU
 import VMRuntime
 
 /// What was counted for a node and its machines until one moment.

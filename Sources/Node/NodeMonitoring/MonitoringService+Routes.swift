@@ -1,5 +1,4 @@
 import ClusterAPI
-import ClusterModel
 
 extension MonitoringService {
     /// The endpoints that this component handles.

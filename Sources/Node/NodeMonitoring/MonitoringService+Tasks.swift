@@ -4,9 +4,7 @@ import Executors
 import Foundation
 import Logging
 import Membership
-import NodeClient
 import NodeContext
-import Synchronization
 import VMRuntime
 
 extension MonitoringService {

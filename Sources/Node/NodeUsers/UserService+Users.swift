@@ -7,7 +7,6 @@ import Logging
 import Membership
 import NodeContext
 import NodeIdentity
-import PAM
 
 /// Who may sign in. A member has the cluster's users; a free node has its own, who come along when it forms a cluster.
 extension UserService {

@@ -1,5 +1,4 @@
 import ClusterAPI
-import ClusterModel
 
 extension ValidationService {
     /// The endpoints that this component handles.

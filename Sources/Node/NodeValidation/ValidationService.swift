@@ -4,7 +4,6 @@ import Foundation
 import Logging
 import Membership
 import NodeContext
-import NodeIdentity
 import NodeStorage
 import ServiceLifecycle
 import Validation

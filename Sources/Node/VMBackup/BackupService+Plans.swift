@@ -7,7 +7,6 @@ import Membership
 import NodeContext
 import NodeStorage
 import Restic
-import VMRuntime
 
 extension SetBackupPlanRequest {
     fileprivate var access: RepositoryAccess {

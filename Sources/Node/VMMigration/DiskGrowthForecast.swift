@@ -1,10 +1,8 @@
 import ClusterAPI
 import ClusterModel
-import Foundation
 import MachineRules
 import MigrationRules
 import NodeHost
-import QEMU
 import QMP
 import VMProcess
 

@@ -1,5 +1,4 @@
 import ClusterModel
-import Foundation
 import Logging
 import NodeContext
 import NodeStorage

@@ -6,7 +6,6 @@ import Membership
 import NodeClient
 import NodeContext
 import SiteLink
-import VMRuntime
 
 /// Lists, creates and deletes the recovery points of one VM.
 extension ReplicationService {

@@ -1,7 +1,6 @@
 import ClusterModel
 import Foundation
 import Lab
-import NodeClient
 
 /// The node that is asked when no option names one.
 enum HomeNode {

@@ -1,6 +1,5 @@
 import ArgumentParser
 import ClusterAPI
-import ClusterModel
 import Foundation
 import NodeClient
 

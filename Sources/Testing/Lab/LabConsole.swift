@@ -1,6 +1,5 @@
 import ClusterAPI
 import ClusterModel
-import NodeClient
 
 /// The consoles of a lab's nodes, for a browser on the machine that the lab is on.
 ///

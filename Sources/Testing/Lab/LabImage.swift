@@ -1,6 +1,5 @@
 import ClusterAPI
 import ClusterModel
-import Foundation
 import NodeClient
 
 /// A disk image that `qemu-img` reads independently of Apus. Its operations skip unallocated ranges.

@@ -1,5 +1,4 @@
 import ClusterModel
-import Foundation
 
 /// What is up in a lab.
 public struct LabStatus: Hashable, Sendable, Codable {

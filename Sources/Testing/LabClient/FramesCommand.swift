@@ -1,5 +1,4 @@
 import ArgumentParser
-import Glibc
 
 struct FramesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

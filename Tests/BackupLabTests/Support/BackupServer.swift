@@ -2,7 +2,6 @@ import ClusterModel
 import Foundation
 import Lab
 import LabTesting
-import Testing
 
 @testable import ClusterTesting
 

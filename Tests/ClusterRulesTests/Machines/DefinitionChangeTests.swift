@@ -1,6 +1,5 @@
 import ClusterModel
 import ClusterRules
-import Foundation
 import Testing
 
 /// Goal: what a running machine has and what its definition says never differ, and a disk keeps its place whatever comes and goes beside it.

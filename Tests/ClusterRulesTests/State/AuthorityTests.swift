@@ -1,6 +1,5 @@
 import ClusterModel
 import ClusterRules
-import Foundation
 import Testing
 
 @Suite("Keys of the cluster that are renewed")

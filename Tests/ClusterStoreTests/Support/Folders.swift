@@ -3,7 +3,6 @@ import ClusterStore
 import Executors
 import Foundation
 import TestSupport
-import Testing
 
 @testable import StoreWriter
 

@@ -3,7 +3,6 @@ import ClusterModel
 import Foundation
 import Lab
 import LabTesting
-import NodeClient
 import Testing
 
 /// A VM in ``TwoSites`` whose guest writes a ``SiteJournal`` and echoes TCP.

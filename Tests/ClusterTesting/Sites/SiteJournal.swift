@@ -4,7 +4,6 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
-import Testing
 
 /// The journal of a ``SiteGuest``. Its records alternate between two disks, so it has gaps if the disks are from different instants.
 enum SiteJournal {

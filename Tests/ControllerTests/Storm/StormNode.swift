@@ -1,5 +1,4 @@
 import ClusterModel
-import Executors
 import Foundation
 import MachineRules
 import QEMU

@@ -1,6 +1,5 @@
 import ClusterModel
 import ClusterRules
-import Executors
 import NodeContext
 import QEMU
 import Synchronization

@@ -7,7 +7,6 @@ import VMProcess
 
 @testable import Membership
 @testable import QEMU
-@testable import VMRuntime
 
 /// What the VM controllers of n1 reach: the log, the ownership record on the shared disk, and QEMU.
 actor MemoryNode: MemoryRuntime {

@@ -1,6 +1,5 @@
 import Corosync
 import Foundation
-import TestSupport
 import Testing
 
 extension RealCorosync {

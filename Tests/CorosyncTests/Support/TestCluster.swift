@@ -3,7 +3,6 @@ import Corosync
 import Foundation
 import Synchronization
 import TestSupport
-import Testing
 
 /// Real Corosyncs on this host: each node a network and a mount namespace, with bridges between them that can be cut and divided.
 ///

@@ -2,7 +2,6 @@ import ClusterModel
 import DataPath
 import Foundation
 import NBD
-import SCSI
 import UnixSockets
 
 @testable import DataPathServer

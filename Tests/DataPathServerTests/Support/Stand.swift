@@ -1,8 +1,6 @@
 import ClusterModel
 import DataPath
-import Foundation
 import NBD
-import SCSI
 
 @testable import DataPathServer
 

@@ -2,10 +2,8 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Logging
-import NodeClient
 import NodeIdentity
 import NodeServer
-import Synchronization
 import Testing
 
 @testable import Membership

@@ -1,5 +1,3 @@
-import Foundation
-import Lab
 import LabTesting
 import Testing
 

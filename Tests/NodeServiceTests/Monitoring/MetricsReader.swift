@@ -1,5 +1,3 @@
-import Foundation
-
 /// Reads Prometheus' text exposition format 0.0.4, and refuses what Prometheus or `promtool check metrics` would complain about.
 struct MetricsReader {
     struct Mistake: Error, CustomStringConvertible { var description: String }

@@ -2,7 +2,6 @@ import Foundation
 import Glibc
 import QMP
 import TestSupport
-import Testing
 
 /// A QEMU of this machine, without disks and display, for as long as a closure runs.
 enum RealQEMU {

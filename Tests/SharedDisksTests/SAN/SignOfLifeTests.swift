@@ -1,6 +1,4 @@
-import Foundation
 import ISCSI
-import SCSI
 import SharedDisks
 import Testing
 

@@ -1,6 +1,5 @@
 import SCSI
 import Synchronization
-import Testing
 
 /// A target in memory, for what a real one does not do on command: crash between two writes, tear one, be busy, be fenced.
 final class MemoryTarget: SCSITransport {

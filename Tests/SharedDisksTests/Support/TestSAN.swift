@@ -1,10 +1,7 @@
 import Foundation
 import ISCSI
-import SCSI
-import SharedDisks
 import Synchronization
 import TestSupport
-import Testing
 
 /// A real iSCSI target in a network namespace of its own: tgtd with CHAP and an access list, its files, and a link that can be cut.
 ///

@@ -1,14 +1,11 @@
 import ClusterAPI
 import ClusterModel
 import Executors
-import Foundation
 import Hummingbird
 import HummingbirdCore
 import Logging
 import NIOCore
-import NodeIdentity
 import ServiceLifecycle
-import Synchronization
 
 /// Failover Cluster Manager in the browser: the console's pages, and the node's API for users who signed in there.
 ///

@@ -1,7 +1,6 @@
 import ClusterAPI
 import Foundation
 import Hummingbird
-import Logging
 import NIOCore
 import Synchronization
 

@@ -1,5 +1,4 @@
 import Foundation
-import Validation
 
 /// Whole decades around a set of values, for charts of things that differ by orders of magnitude.
 struct LogarithmicScale {

@@ -1,5 +1,4 @@
 import ClusterModel
-import Foundation
 import Validation
 
 /// What changed from one run to a later one. Pure; `apus report diff` prints it.

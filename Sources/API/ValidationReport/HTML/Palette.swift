@@ -1,5 +1,3 @@
-import Validation
-
 /// The colours of the page. Few, because only verdicts should stand out, and each strong enough to be read: contrast by WCAG 2.1, 1.4.3.
 struct Palette {
     var page: Int

@@ -1,6 +1,5 @@
 import ClusterModel
 import Foundation
-import Synchronization
 
 /// Something that is good until a certain time, and that nobody but an administrator renews.
 struct Ending: Hashable, Sendable {

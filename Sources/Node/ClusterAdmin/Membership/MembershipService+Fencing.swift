@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
-import Executors
 import FenceAgents
 import Membership
 import NodeContext

@@ -7,7 +7,6 @@ import Logging
 import Membership
 import NodeClient
 import NodeContext
-import NodeIdentity
 import Processes
 import VMRuntime
 

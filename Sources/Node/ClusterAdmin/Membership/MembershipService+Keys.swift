@@ -7,7 +7,6 @@ import Logging
 import Membership
 import NodeContext
 import NodeIdentity
-import QEMU
 
 /// Certificates, and the keys behind them, are renewed before they end, and when somebody else may know them.
 extension MembershipService {

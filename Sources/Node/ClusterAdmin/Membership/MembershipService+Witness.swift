@@ -2,7 +2,6 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Foundation
-import Logging
 import Membership
 import NodeClient
 import NodeContext

@@ -7,7 +7,6 @@ import Membership
 import NodeContext
 import NodeHost
 import NodeStorage
-import PAM
 import VMBackup
 import VMRuntime
 

@@ -3,7 +3,6 @@ import ClusterModel
 import ClusterRules
 import Foundation
 import Membership
-import NodeClient
 import NodeContext
 import Notifications
 

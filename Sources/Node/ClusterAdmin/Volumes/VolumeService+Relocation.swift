@@ -1,7 +1,6 @@
 import Ceph
 import ClusterAPI
 import ClusterModel
-import ClusterRules
 import EmulatedDisks
 import Executors
 import Foundation

@@ -1,15 +1,12 @@
-import ClusterAPI
 import ClusterModel
 import ClusterRules
 import DurableFiles
 import Executors
 import Foundation
-import ISCSI
 import Logging
 import MachineRules
 import Membership
 import SCSI
-import SharedDisks
 import Synchronization
 
 /// Access to a disk witness, which the storage layer provides.

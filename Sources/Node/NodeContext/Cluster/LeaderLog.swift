@@ -1,5 +1,4 @@
 import ClusterModel
-import ClusterRules
 import Membership
 
 /// The replicated configuration, as the components that run on the leader use it.

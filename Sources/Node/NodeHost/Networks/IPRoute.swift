@@ -1,6 +1,5 @@
 import ClusterAPI
 import ClusterRules
-import Executors
 import Foundation
 import Processes
 

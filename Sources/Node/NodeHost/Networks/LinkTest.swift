@@ -1,5 +1,4 @@
 import ClusterAPI
-import Foundation
 import NIOCore
 import NIOPosix
 

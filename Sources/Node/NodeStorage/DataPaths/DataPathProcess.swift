@@ -3,7 +3,6 @@ import ClusterModel
 import DataPath
 import Executors
 import Foundation
-import ISCSI
 import Logging
 import NodeHost
 import QEMU

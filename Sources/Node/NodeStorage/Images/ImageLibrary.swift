@@ -5,7 +5,6 @@ import Crypto
 import DiskImages
 import Foundation
 import Logging
-import Membership
 import NodeContext
 
 /// Disk images that the cluster keeps: installation media, and what new disks begin with.

@@ -1,7 +1,6 @@
 import Checksums
 import ClusterAPI
 import ClusterModel
-import DiskImages
 import VMDefinitions
 
 /// The images that the disks of a new machine begin with.

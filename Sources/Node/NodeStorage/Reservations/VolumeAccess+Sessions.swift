@@ -1,5 +1,4 @@
 import ClusterModel
-import Executors
 import ISCSI
 import KernelDisks
 import Logging

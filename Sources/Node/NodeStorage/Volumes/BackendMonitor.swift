@@ -3,7 +3,6 @@ import ClusterModel
 import ClusterRules
 import DurableFiles
 import Executors
-import Foundation
 import Logging
 import Membership
 import NodeContext

@@ -1,4 +1,3 @@
-import ClusterModel
 import DataPath
 import DiskImages
 import SharedDisks

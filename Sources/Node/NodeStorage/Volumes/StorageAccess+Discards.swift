@@ -1,8 +1,6 @@
-import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Executors
-import Foundation
 import NodeContext
 import SharedDisks
 

@@ -1,6 +1,5 @@
 import ClusterAPI
 import ClusterModel
-import ClusterRules
 import Executors
 import SharedDisks
 

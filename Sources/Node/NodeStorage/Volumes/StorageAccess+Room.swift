@@ -4,7 +4,6 @@ import ClusterRules
 import DataPath
 import Foundation
 import Logging
-import Membership
 import NodeContext
 import QEMU
 import SharedDisks

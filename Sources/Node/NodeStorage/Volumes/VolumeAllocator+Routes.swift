@@ -1,5 +1,4 @@
 import ClusterAPI
-import ClusterModel
 
 extension VolumeAllocator {
     /// The endpoints for shared disks and for space on them.

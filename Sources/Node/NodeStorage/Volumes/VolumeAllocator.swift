@@ -3,7 +3,6 @@ import ClusterModel
 import ClusterRules
 import Foundation
 import Logging
-import Membership
 import NodeClient
 import NodeContext
 

@@ -1,5 +1,4 @@
 import ClusterModel
-import Membership
 import Validation
 
 /// Two nodes whose ways to each other are tested, on every network that both have.

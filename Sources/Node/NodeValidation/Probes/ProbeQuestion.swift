@@ -1,11 +1,9 @@
-import ClusterAPI
 import ClusterModel
 import Foundation
 import Logging
 import NodeContext
 import NodeHost
 import NodeStorage
-import Validation
 
 /// Something that a node is asked to look at or to try for a validation. It crosses the API as JSON, its evidence too.
 ///

@@ -1,4 +1,3 @@
-import ClusterModel
 import Validation
 
 /// What a run does, before it does anything: the steps in their order, and the tests that do not apply.

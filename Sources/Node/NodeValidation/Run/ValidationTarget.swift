@@ -4,7 +4,6 @@ import Executors
 import Foundation
 import NodeClient
 import NodeIdentity
-import Validation
 
 /// A node of a validation, and the way to ask it.
 ///

@@ -1,7 +1,6 @@
 import ClusterModel
 import ClusterRules
 import DiskImages
-import Foundation
 import Logging
 import NBDClient
 import NodeContext

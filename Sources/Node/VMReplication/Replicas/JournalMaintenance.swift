@@ -1,6 +1,5 @@
 import ClusterModel
 import ClusterRules
-import Executors
 import Foundation
 import Logging
 import MachineRules

@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
-import DataPath
 import Executors
 import Foundation
 import Logging

@@ -2,7 +2,6 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import DiskImages
-import Foundation
 import NodeContext
 import NodeStorage
 import QEMU

@@ -1,10 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
-import Executors
 import Foundation
-import Logging
-import MachineRules
 import NodeContext
 import NodeStorage
 import RecoveryPoints

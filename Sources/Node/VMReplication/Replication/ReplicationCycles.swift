@@ -2,7 +2,6 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Foundation
-import NodeContext
 import NodeStorage
 import VMRuntime
 

@@ -3,7 +3,6 @@ import ClusterModel
 import ClusterRules
 import Executors
 import Foundation
-import NodeContext
 import VMRuntime
 
 /// Gathers the facts for ``ReplicaPlacement`` and ``PeerVerdict``.

@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import Executors
-import Foundation
 import MachineRules
 import NodeContext
 

@@ -7,7 +7,6 @@ import MigrationRules
 import NodeContext
 import NodeHost
 import QEMU
-import QMP
 import VMProcess
 
 /// Starting and stopping, as operators order it.

@@ -8,7 +8,6 @@ import MigrationRules
 import NodeContext
 import NodeHost
 import QEMU
-import QMP
 import VMMigration
 import VMProcess
 

@@ -1,7 +1,6 @@
 import ClusterModel
 import MachineRules
 import NodeContext
-import QEMU
 import VMMigration
 
 /// What a migration borrows from the controller of a VM. Unlike other operations, it starts and ends QEMU and transfers ownership.

@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
-import Executors
 import Logging
 import MachineRules
 import NodeContext

@@ -1,4 +1,3 @@
-import ClusterModel
 import DiskImages
 import Executors
 import Foundation

@@ -1,10 +1,8 @@
 import ClusterAPI
 import ClusterModel
-import ClusterRules
 import Executors
 import Logging
 import MachineRules
-import Membership
 import NodeContext
 import NodeHost
 import NodeStorage

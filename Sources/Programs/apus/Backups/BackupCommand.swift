@@ -1,7 +1,6 @@
 import ArgumentParser
 import ClusterAPI
 import ClusterModel
-import Executors
 import Foundation
 import NodeClient
 

@@ -4,7 +4,6 @@ import ClusterModel
 import Foundation
 import NodeClient
 import SourceHosts
-import VMDefinitions
 import VMImport
 
 struct ImportMachine: RemoteCommand {

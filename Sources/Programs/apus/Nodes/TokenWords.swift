@@ -1,5 +1,4 @@
 import ArgumentParser
-import Foundation
 
 /// What `apus node token` printed on other nodes.
 ///

@@ -2,7 +2,6 @@ import ArgumentParser
 import ClusterAPI
 import ClusterModel
 import NodeClient
-import VMDefinitions
 
 struct SiteCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

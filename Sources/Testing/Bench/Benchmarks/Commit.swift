@@ -1,5 +1,4 @@
 import ClusterModel
-import Foundation
 import Lab
 
 /// Acknowledged configuration changes on three nodes, with one writer or many, compared with etcd.

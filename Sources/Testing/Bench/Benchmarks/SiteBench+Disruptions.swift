@@ -3,7 +3,6 @@ import ClusterModel
 import Executors
 import Foundation
 import Lab
-import NodeClient
 
 /// Replication during link outages and backups.
 extension SiteBench {

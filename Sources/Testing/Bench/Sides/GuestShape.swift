@@ -1,5 +1,4 @@
 import ClusterModel
-import Lab
 
 /// A guest to be moved. Both sides run the same kernel, initramfs and processor model with the same devices.
 struct GuestShape: Sendable {

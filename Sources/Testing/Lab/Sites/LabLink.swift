@@ -1,5 +1,3 @@
-import Foundation
-
 /// The link between the sites of a ``TwoSiteLab``.
 ///
 /// A veth pair, `link0`, connects the VM switches of the sites, which stretches the VM network. The switch namespace of each site also

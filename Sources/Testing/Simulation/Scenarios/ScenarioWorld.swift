@@ -1,7 +1,6 @@
 import ClusterModel
 import ClusterRules
 import Foundation
-import MachineRules
 
 /// A small data centre in which the rules of votes, partitions, machines and the state are played, a tenth of a second at a time.
 ///

@@ -1,6 +1,5 @@
 import Ceph
 import ClusterModel
-import Executors
 import Foundation
 import NodeStorage
 
