@@ -3,7 +3,6 @@ import ClusterModel
 import Crypto
 import Foundation
 import Lab
-import LabTesting
 import NodeClient
 import Testing
 

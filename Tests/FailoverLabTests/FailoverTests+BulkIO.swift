@@ -1,9 +1,7 @@
 import ClusterModel
 import Foundation
 import Lab
-import LabTesting
 import NodeClient
-import TestSupport
 import Testing
 
 @testable import ClusterTesting

@@ -1,6 +1,5 @@
 import ClusterModel
 import Foundation
-import Glibc
 import Lab
 import LabTesting
 import NodeClient

@@ -6,7 +6,6 @@ import LabTesting
 import Logging
 import NodeClient
 import QMP
-import TestSupport
 import Testing
 
 /// Migrations of terabyte disks, and over several channels. Each test has its own lab.

@@ -1,5 +1,4 @@
 import Foundation
-import Glibc
 import Testing
 
 /// A machine on a shared SAN moves between two hosts, with real node services, QEMU and SAN, while a peer keeps talking to it.

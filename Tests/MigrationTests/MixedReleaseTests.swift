@@ -4,7 +4,6 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
-import TestSupport
 import Testing
 import Validation
 

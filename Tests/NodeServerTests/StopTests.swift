@@ -1,6 +1,5 @@
 import ClusterAPI
 import ClusterModel
-import Foundation
 import NodeClient
 import NodeServer
 import ServiceLifecycle

@@ -1,7 +1,6 @@
 import ClusterModel
 import Executors
 import Foundation
-import Glibc
 import QMP
 import Testing
 

@@ -1,6 +1,5 @@
 import ClusterModel
 import Foundation
-import Glibc
 import Testing
 
 @testable import QEMU

@@ -1,7 +1,6 @@
 import ClusterModel
 import Executors
 import Foundation
-import Glibc
 import Logging
 import Processes
 import TestSupport

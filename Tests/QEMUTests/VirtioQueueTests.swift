@@ -1,6 +1,5 @@
 import ClusterModel
 import Foundation
-import Glibc
 import Logging
 import QMP
 import Testing

@@ -2,9 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
-import LabTesting
 import NodeClient
-import TestSupport
 import Testing
 import Validation
 

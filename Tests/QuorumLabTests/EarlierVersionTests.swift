@@ -2,10 +2,8 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
-import LabTesting
 import NodeClient
 import Processes
-import TestSupport
 import Testing
 
 @testable import ClusterTesting

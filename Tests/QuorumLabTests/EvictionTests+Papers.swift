@@ -3,7 +3,6 @@ import ClusterModel
 import ClusterStore
 import Foundation
 import Lab
-import LabTesting
 import Membership
 import NodeClient
 import NodeIdentity

@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
-import LabTesting
 import NodeClient
 import Testing
 

@@ -1,10 +1,8 @@
 import ClusterModel
 import Foundation
 import Lab
-import LabTesting
 import NodeClient
 import SeededRandom
-import TestSupport
 import Testing
 
 @testable import ClusterTesting

@@ -1,6 +1,4 @@
 import Foundation
-import LabTesting
-import TestSupport
 import Testing
 
 @testable import ClusterTesting

@@ -1,5 +1,3 @@
-import ClusterModel
-
 extension CreateMachineRequest {
     /// Paths on the nodes; images of the cluster's have names.
     public var hostFiles: Set<String> {

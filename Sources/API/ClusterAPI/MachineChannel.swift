@@ -1,5 +1,3 @@
-import ClusterModel
-
 /// What of a machine is reached as a stream of bytes.
 public enum MachineChannelKind: String, Hashable, Sendable, CaseIterable {
     /// Its display, in the protocol of VNC (RFC 6143).

@@ -1,5 +1,4 @@
 import ClusterAPI
-import Dispatch
 import Foundation
 import HTTPTypes
 import Hummingbird

@@ -1,5 +1,3 @@
-import Foundation
-
 /// The output of `qm cloudinit dump ID meta` and `qm cloudinit dump ID network`, in the NoCloud or the config drive format.
 ///
 /// It has the two things that a Proxmox VE configuration lacks: the instance ID, and the host's DNS settings, which are the default.

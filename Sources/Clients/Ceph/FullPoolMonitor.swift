@@ -1,5 +1,4 @@
 import CCeph
-import ClusterModel
 import Foundation
 import Synchronization
 

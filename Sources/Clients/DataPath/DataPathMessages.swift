@@ -1,5 +1,4 @@
 import ClusterModel
-import SCSI
 
 /// What the node service asks of the data path.
 public enum DataPathRequest: Hashable, Sendable, Codable {

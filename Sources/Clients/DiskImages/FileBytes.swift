@@ -1,4 +1,3 @@
-import Dispatch
 import Foundation
 
 /// A file, or a part of one, as a disk. No thread of Swift's pool is held while the kernel waits for it.

@@ -1,5 +1,3 @@
-import Foundation
-
 /// What a disk image is, by its first bytes, and the last ones of a VHD.
 public enum ImageKind: Hashable, Sendable, CaseIterable {
     /// As far as can be told: a disk, a file system, an installation medium.

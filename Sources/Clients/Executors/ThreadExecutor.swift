@@ -1,6 +1,4 @@
-import Dispatch
 import Foundation
-import Glibc
 import Synchronization
 
 /// Runs an actor on a thread of its own, where its calls may block, and which also waits for descriptors on its behalf.

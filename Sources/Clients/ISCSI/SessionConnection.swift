@@ -1,6 +1,5 @@
 import CISCSI
 import Foundation
-import SCSI
 
 /// One login to a target through libiscsi, for a thread that polls it: that of a session, or one that has other descriptors besides.
 ///

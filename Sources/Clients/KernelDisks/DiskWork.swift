@@ -1,6 +1,5 @@
 import CBlockDevice
 import Foundation
-import Glibc
 import SCSI
 
 /// One command for a disk of the kernel; blocks until it is answered.

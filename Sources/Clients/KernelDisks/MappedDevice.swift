@@ -1,6 +1,5 @@
 import Executors
 import Foundation
-import Glibc
 import Processes
 import SCSI
 

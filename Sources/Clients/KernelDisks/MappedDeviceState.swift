@@ -1,5 +1,4 @@
 import ClusterModel
-import Foundation
 
 /// A device of device-mapper as it is now, whoever made it, and whether or not somebody is to use it any more.
 ///

@@ -1,7 +1,6 @@
 import CBlockDevice
 import Executors
 import Foundation
-import Glibc
 import SCSI
 
 /// LOGICAL UNIT RESET of a disk that the kernel has; blocks until the array has answered, or nobody waits any more.

@@ -1,6 +1,5 @@
 import Crypto
 import DiskImages
-import Foundation
 
 /// The 32 bytes of a block's SHA-256 hash.
 public typealias BlockHash = [UInt8]

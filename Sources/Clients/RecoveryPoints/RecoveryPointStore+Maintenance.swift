@@ -1,5 +1,3 @@
-import Foundation
-
 /// Long work that runs in steps. Each call ends the current cycle, makes some progress, and saves it when `shouldPause` returns true.
 extension RecoveryPointStore {
     /// Does a part of the work of ``preservePinnedPoints()``. Returns whether all pinned points are copied.

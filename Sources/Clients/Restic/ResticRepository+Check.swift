@@ -1,7 +1,6 @@
 import ClusterModel
 import Crypto
 import DiskImages
-import Executors
 import Foundation
 
 /// Integrity checks and repair.

@@ -1,6 +1,4 @@
-import Dispatch
 import Foundation
-import Glibc
 import Synchronization
 
 /// Connections that carry side by side what the source's QEMU sends, because one thread encrypts no more than one core can.

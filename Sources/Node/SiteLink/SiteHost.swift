@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import Executors
-import Foundation
 import Membership
 import NodeContext
 

@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
-import Foundation
 import Membership
 import NodeClient
 import NodeContext

@@ -1,5 +1,3 @@
-import ClusterModel
-
 /// What one node knows of the partition it is in, at one moment.
 public struct PartitionFacts: Hashable, Sendable {
     /// Whether the ring has quorum; see `RingQuorum`.

@@ -19,12 +19,6 @@ public struct LabTools: Hashable, Sendable, Codable {
     /// The console's pages: `Web` in the sources, `web` when installed.
     var pages: String { (scripts as NSString).deletingLastPathComponent + (scripts == Self.installed ? "/web" : "/Web") }
 
-    public init(apusd: String, client: String, scripts: String) {
-        self.apusd = apusd
-        self.client = client
-        self.scripts = scripts
-    }
-
     /// Finds them: programs in `$APUS_PROGRAMS`, else beside the one that runs; scripts in `$APUS_LAB`, else in `Lab` of the nearest
     /// folder above the program or above the working directory, else where the package apus-lab puts them.
     public static func find() throws(LabError) -> LabTools {

@@ -5,12 +5,6 @@ public struct StormOutcome: Sendable {
     public var violations: [String]
     /// Every event with its time; what a person reads to understand a violation.
     public var log: [String]
-
-    public init(seed: UInt64, violations: [String], log: [String]) {
-        self.seed = seed
-        self.violations = violations
-        self.log = log
-    }
 }
 
 /// Goal: no order of crashes, cuts, hung members, late messages, full disks, jumping clocks and witness changes loses an acknowledged

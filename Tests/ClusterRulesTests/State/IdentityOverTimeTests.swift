@@ -1,6 +1,5 @@
 import ClusterModel
 import ClusterRules
-import Foundation
 import Testing
 
 @Suite("Names and accounts over time")

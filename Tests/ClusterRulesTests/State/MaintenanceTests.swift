@@ -1,5 +1,6 @@
 import ClusterModel
 import ClusterRules
+import TestSupport
 import Testing
 
 /// Goal: hosts go off and get new packages in an order that keeps machines running, or brings them back as they were.
@@ -114,10 +115,5 @@ struct MaintenanceTests {
 
         try apply(.nodeUpdated(node: two), at: StateFixture.place(3), to: &state)
         #expect(state.update?.isUnderWay == false && state.history.last?.sentence == "\(node.name) is up to date.")
-    }
-
-    private struct Unexpected: Error {
-        var what: String
-        init(_ what: String) { self.what = what }
     }
 }

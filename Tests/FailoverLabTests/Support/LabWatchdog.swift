@@ -1,7 +1,6 @@
 import Executors
 import Foundation
 import Lab
-import LabTesting
 
 @testable import ClusterTesting
 

@@ -1,5 +1,4 @@
 import Foundation
-import LabTesting
 import Testing
 
 @testable import ClusterTesting

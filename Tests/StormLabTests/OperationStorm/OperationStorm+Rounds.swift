@@ -3,7 +3,6 @@ import ClusterModel
 import Executors
 import Foundation
 import Lab
-import LabTesting
 import NodeClient
 import SeededRandom
 

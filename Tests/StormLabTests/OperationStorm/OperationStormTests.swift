@@ -1,7 +1,5 @@
 import Foundation
 import Lab
-import LabTesting
-import TestSupport
 import Testing
 
 @testable import ClusterTesting

@@ -1,5 +1,3 @@
-import LabTesting
-
 @testable import ClusterTesting
 
 /// Counts what a storm has covered.

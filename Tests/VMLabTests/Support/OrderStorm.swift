@@ -1,7 +1,5 @@
 import ClusterAPI
 import ClusterModel
-import Foundation
-import LabTesting
 import NodeClient
 
 @testable import ClusterTesting

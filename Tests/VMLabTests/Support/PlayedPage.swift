@@ -1,6 +1,4 @@
 import Foundation
-import LabTesting
-import TestSupport
 
 @testable import ClusterTesting
 

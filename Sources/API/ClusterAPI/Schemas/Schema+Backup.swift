@@ -1,5 +1,3 @@
-import ClusterModel
-
 extension ClusterBackupFile: Described {
     /// Programs hand the configuration on as it is.
     public static var schema: Schema {

@@ -1,3 +1,1 @@
-import ClusterModel
-
 extension ClusterChanges.Gone: Described { public static var schemaName: String? { "GoneFromCluster" } }

@@ -1,3 +1,1 @@
-import ClusterModel
-
 extension MetricsPage: Described { public static var schema: Schema { .text() } }

@@ -1,5 +1,3 @@
-import ClusterModel
-
 extension IncomingOffer: Described { public static var notes: [String: Note] { ["layout": .init(.integer(minimum: 1))] } }
 extension CapturedFrame: Described { public static var notes: [String: Note] { ["bytes": .init(.text(format: "byte"))] } }
 

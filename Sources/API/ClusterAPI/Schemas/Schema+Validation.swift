@@ -1,4 +1,3 @@
-import ClusterModel
 import Validation
 
 extension ValidationTestID: Described { public static var schema: Schema { .text(pattern: "^[a-z]+/[a-z0-9-]+$") } }

@@ -1,7 +1,6 @@
 import ApplyRules
 import ClusterAPI
 import ClusterModel
-import Foundation
 import Manifests
 
 extension Routes {

@@ -1,6 +1,5 @@
 import DurableFiles
 import Foundation
-import Glibc
 
 /// The files of one store, and what may be done to them while no database is open.
 ///

@@ -1,6 +1,5 @@
 import ClusterModel
 import Foundation
-import Glibc
 
 /// How many changes the database had synced when it last answered, in a file beside it.
 ///

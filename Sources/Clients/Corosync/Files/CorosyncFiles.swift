@@ -1,5 +1,4 @@
 import Foundation
-import Glibc
 
 /// The folder with Corosync's configuration and the cluster's key. Apus replaces nothing there that it did not write.
 public struct CorosyncFiles: Hashable, Sendable {

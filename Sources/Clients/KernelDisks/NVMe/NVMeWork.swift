@@ -1,7 +1,6 @@
 import CBlockDevice
 import Executors
 import Foundation
-import Glibc
 import SCSI
 
 /// What is asked of an NVMe disk itself, in NVMe's own words; blocks until it is answered.

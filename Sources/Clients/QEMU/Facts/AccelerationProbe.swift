@@ -1,6 +1,5 @@
 public import ClusterModel
 import Foundation
-import Glibc
 
 /// Tests an accelerator by running a small guest with it. A `/dev/kvm` that opens does not prove that guests run.
 public enum AccelerationProbe {

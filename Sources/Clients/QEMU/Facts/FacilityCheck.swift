@@ -2,7 +2,6 @@ import CProcess
 public import ClusterModel
 import Executors
 import Foundation
-import Glibc
 
 /// Exercises the programs, devices and files that the start of a VM uses, with the permissions that QEMU has.
 public struct FacilityCheck: Sendable {

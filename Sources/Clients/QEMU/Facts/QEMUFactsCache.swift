@@ -1,5 +1,4 @@
 import Foundation
-import Glibc
 
 /// A file that caches ``QEMUFacts``, because querying QEMU takes a second or more.
 ///

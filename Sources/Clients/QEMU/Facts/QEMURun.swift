@@ -1,5 +1,4 @@
 import Foundation
-import Glibc
 import Processes
 
 /// How a short run of QEMU, or of another program of the host, went.

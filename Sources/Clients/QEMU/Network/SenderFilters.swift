@@ -1,6 +1,5 @@
 public import ClusterModel
 public import Foundation
-import Glibc
 
 /// Why machines send from any address although they should not.
 public enum SenderFilterError: Error, Hashable, CustomStringConvertible {

@@ -2,7 +2,6 @@ import CProcess
 public import ClusterModel
 import Executors
 public import Foundation
-import Glibc
 
 /// Why a tap device could not be made or removed.
 public enum TapDeviceError: Error, Hashable, Sendable, CustomStringConvertible {

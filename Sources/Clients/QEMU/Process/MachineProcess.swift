@@ -2,7 +2,6 @@ import CProcess
 public import ClusterModel
 import Executors
 public import Foundation
-import Glibc
 
 /// The QEMU of one machine, started by this node service or by one before it: it outlives us.
 ///

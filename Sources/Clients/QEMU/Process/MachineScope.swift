@@ -1,5 +1,4 @@
 import Foundation
-import Glibc
 
 /// The cgroup of one VM: a transient systemd scope in `apusvm.slice`.
 ///

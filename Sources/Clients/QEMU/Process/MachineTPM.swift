@@ -1,6 +1,4 @@
-import ClusterModel
 import Foundation
-import Glibc
 
 /// A machine's TPM 2.0: `swtpm`, and a storage daemon of QEMU that shows it the TPM's place on the volume as a file.
 ///

@@ -1,7 +1,6 @@
 import CProcess
 import Executors
 import Foundation
-import Glibc
 
 /// An unprivileged user that QEMU runs as.
 public struct MachineUser: Hashable, Sendable {

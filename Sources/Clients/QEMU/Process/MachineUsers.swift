@@ -1,7 +1,6 @@
 public import ClusterModel
 import Executors
 public import Foundation
-import Glibc
 import Synchronization
 
 /// Gives each machine that is started a user of its own: a number that nothing else on this host has, and no entry in /etc/passwd.

@@ -1,5 +1,4 @@
 import Foundation
-import Glibc
 import UnixSockets
 
 /// Finds out whether QEMU has built its machine: it answers a command only then (its monitor greets long before).

@@ -11,13 +11,6 @@ public struct QMPEvent: Hashable, Sendable {
     public var data: [String: JSONValue]
     public var kind: Kind
 
-    public init(name: String, microsecondsSince1970: Int64?, data: [String: JSONValue], kind: Kind) {
-        self.name = name
-        self.microsecondsSince1970 = microsecondsSince1970
-        self.data = data
-        self.kind = kind
-    }
-
     /// The events that are used here, with their data (QEMU QMP reference manual 7.2).
     public enum Kind: Hashable, Sendable {
         /// The vCPUs stopped. Its time is the cut of a switchover.

@@ -4,11 +4,6 @@ public struct QMPGreeting: Hashable, Sendable, Decodable {
     /// What the monitor can be switched to; "oob" is out-of-band execution.
     public var capabilities: [String]
 
-    public init(version: QEMUVersion, capabilities: [String]) {
-        self.version = version
-        self.capabilities = capabilities
-    }
-
     /// Whether commands can overtake one that QEMU is busy with (qmp-spec.txt, section 2.3.1).
     var offersOutOfBand: Bool { capabilities.contains("oob") }
 }

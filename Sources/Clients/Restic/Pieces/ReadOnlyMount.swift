@@ -1,6 +1,4 @@
 import Foundation
-import Glibc
-import Synchronization
 
 /// Files that are stored nowhere: what a ``ReadOnlyMount`` shows. It is asked by several threads at once, and may block.
 protocol MountedFiles: Sendable {

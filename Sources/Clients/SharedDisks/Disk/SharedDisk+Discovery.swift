@@ -1,5 +1,4 @@
 import ClusterModel
-import Foundation
 import SCSI
 
 extension SharedDisk {

@@ -1,4 +1,3 @@
-import ClusterModel
 import Executors
 import Foundation
 import SCSI

@@ -1,4 +1,3 @@
-import ClusterModel
 import SCSI
 
 /// Why a shared disk did not do what it was asked.

@@ -1,6 +1,3 @@
-import ClusterModel
-import Foundation
-
 extension PartitionTable {
     /// Whether this is the table of a Cluster Shared Volume: its metadata partition is where it has to be, and every entry is one that
     /// we could have written. Anything else is somebody else's table, whatever types its entries claim.

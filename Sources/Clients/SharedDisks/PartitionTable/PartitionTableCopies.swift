@@ -1,4 +1,3 @@
-import Foundation
 import SCSI
 
 /// Both copies of a disk's partition table as they were found, and what to make of them.

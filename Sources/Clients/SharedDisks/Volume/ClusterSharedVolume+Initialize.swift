@@ -1,6 +1,5 @@
 import ClusterModel
 import Executors
-import Foundation
 import SCSI
 
 extension ClusterSharedVolume {

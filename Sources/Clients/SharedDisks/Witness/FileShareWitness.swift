@@ -1,5 +1,4 @@
 import ClusterModel
-import Dispatch
 import Executors
 import Foundation
 import SCSI

@@ -3,7 +3,6 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import EmulatedDisks
-import Foundation
 import Logging
 import NodeContext
 import NodeStorage

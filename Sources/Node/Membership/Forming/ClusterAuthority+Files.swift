@@ -1,5 +1,4 @@
 import ClusterModel
-import Foundation
 import NodeIdentity
 
 // The replicated configuration keeps the authority as two texts. Each holds two PEM blocks: the cluster root's first, then the stream

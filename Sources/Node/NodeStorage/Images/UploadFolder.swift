@@ -3,7 +3,6 @@ import ClusterModel
 import DurableFiles
 import Executors
 import Foundation
-import Glibc
 
 /// Files that were sent to this node, or fetched by it, until they are images.
 ///

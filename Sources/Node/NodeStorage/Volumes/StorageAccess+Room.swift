@@ -2,7 +2,6 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import DataPath
-import Foundation
 import Logging
 import NodeContext
 import QEMU

@@ -1,7 +1,6 @@
 import ClusterModel
 import ClusterRules
 import DataPath
-import Foundation
 import NodeContext
 import SharedDisks
 

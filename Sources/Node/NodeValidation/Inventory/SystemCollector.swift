@@ -1,7 +1,6 @@
 import ClusterModel
 import DurableFiles
 import Foundation
-import Glibc
 import NIOSSL
 import NodeContext
 import NodeIdentity

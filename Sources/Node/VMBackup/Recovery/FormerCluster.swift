@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import Executors
-import Foundation
 import NodeClient
 import NodeStorage
 import SharedDisks

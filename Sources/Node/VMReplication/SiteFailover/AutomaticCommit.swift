@@ -2,7 +2,6 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Executors
-import Foundation
 import NodeContext
 import RecoveryPoints
 import VMRuntime

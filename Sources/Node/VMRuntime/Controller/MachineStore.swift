@@ -2,7 +2,6 @@ import ClusterModel
 import ClusterRules
 import DurableFiles
 import Foundation
-import Glibc
 
 /// What this node remembers of a machine across restarts. Who may run it is not here: that stands on the shared disk.
 package struct StoredMachine: Codable, Hashable, Sendable {

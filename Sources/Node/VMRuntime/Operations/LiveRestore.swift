@@ -2,7 +2,6 @@ import ClusterAPI
 import ClusterModel
 import DiskImages
 import Executors
-import Foundation
 import NodeContext
 import NodeStorage
 import QEMU

@@ -1,5 +1,3 @@
-import Foundation
-
 /// The name of a backup plan, unique in the cluster.
 public struct BackupPlanName: OperatorName {
     public let rawValue: String

@@ -1,5 +1,3 @@
-import Foundation
-
 extension VMDefinition {
     public func hasTag(among wanted: [MachineTag]) -> Bool { tags?.contains(where: wanted.contains) == true }
 

@@ -1,5 +1,3 @@
-import ClusterModel
-
 /// How long things may take in the arbitration for the witness. `Docs/decisions/0019-witness-arbitration.md` derives them from each other.
 public struct ArbitrationTimings: Hashable, Sendable {
     /// Between two rounds of writing one's heartbeat and reading the witness.

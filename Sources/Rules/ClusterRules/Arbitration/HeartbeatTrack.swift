@@ -1,5 +1,3 @@
-import ClusterModel
-
 /// What one node knows of another one's heartbeats: bounds of when the last one reached the disk.
 struct HeartbeatTrack: Hashable, Sendable {
     private(set) var beat: ArbitrationBeat?

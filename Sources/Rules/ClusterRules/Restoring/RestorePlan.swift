@@ -1,5 +1,4 @@
 import ClusterModel
-import Foundation
 
 /// What of a backup a cluster can have, by what the volumes say now.
 ///

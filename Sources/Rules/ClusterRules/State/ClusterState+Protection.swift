@@ -1,5 +1,4 @@
 import ClusterModel
-import Foundation
 
 extension ClusterState {
     /// Raises and clears alerts. It ignores what is already recorded, so a repeated change causes no second event.
