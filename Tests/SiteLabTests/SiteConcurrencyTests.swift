@@ -1,8 +1,6 @@
-import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
-import LabTesting
 import Testing
 
 @testable import ClusterTesting

@@ -1,11 +1,8 @@
 import ClusterModel
 import Foundation
 import Lab
-import LabTesting
 import NodeClient
 import SeededRandom
-import Synchronization
-import TestSupport
 import Testing
 
 @testable import ClusterTesting

@@ -1,8 +1,6 @@
-import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
-import LabTesting
 import SeededRandom
 
 @testable import ClusterTesting

@@ -2,9 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import DataPath
-import Foundation
 import Logging
-import Membership
 import NodeContext
 import QEMU
 import SharedDisks
