@@ -32,7 +32,7 @@ const makeVolume = {
   word: 'Create volume…', to: pageOf('add-volume'),
 }
 const createMachine = {
-  title: 'Create the first VM', note: 'Start from an image or with empty disks.', word: 'Create VM…', to: pageOf('create-machine'),
+  title: 'Create the first VM', note: 'Upload an ISO file and install an operating system, or start from a disk image.', word: 'Create VM…', to: pageOf('create-machine'),
 }
 
 /** @param {{ done: number, steps: Step[] }} props done: how many */

@@ -31,7 +31,8 @@ export function Wizard({ title, note, cancel, steps }) {
   const input = useRef({ isEntered: false, isSubmitted: false }).current
   const discard = () => { input.isEntered = false }
   // A step with its own buttons shows progress or a result. Submitted input is at risk again only if the node has rejected it.
-  useLeaveGuard(() => input.isEntered && !work && !step.buttons && (!input.isSubmitted || Boolean(document.querySelector('.body .refused'))), discard)
+  const isRejected = () => !isBusy && Boolean(document.querySelector('.body .refused'))
+  useLeaveGuard(() => input.isEntered && !work && !step.buttons && (!input.isSubmitted || isRejected()), discard)
   useTitle(title)
   useEffect(() => offer([]))
   // What was chosen lives as long as the page. Opened anew, a wizard begins at its first step, unless work is under way.
