@@ -49,7 +49,10 @@ struct ImportCommandTests {
             let edited = await CommandRun.apus(
                 ["vm", "create", definition, "--image", "vda=\(server.folder)/web.qcow2"], socket: server.socketPath)
             #expect(edited.status == 0, "\(edited.errors)")
-            #expect(await server.node.asked == [status, status, deleted, status, deleted, create, deleted, create])
+            #expect(
+                await server.node.asked == [
+                    status, status, deleted, status, deleted, create, deleted, "POST /v1/vm-settings/check", create,
+                ])
         }
     }
 

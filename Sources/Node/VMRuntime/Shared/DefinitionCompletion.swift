@@ -78,8 +78,8 @@ extension MachinePart {
             throw error(
                 .refused,
                 "Windows needs VirtIO drivers to detect the disks of \(definition.name), but the image library has no image "
-                    + "virtio-win. Download virtio-win.iso from fedorapeople.org/groups/virt/virtio-win, then run: "
-                    + "apus image add virtio-win.iso")
+                    + "virtio-win. Use the disk bus SATA and the adapter model e1000e, which need no additional drivers. Or download "
+                    + "virtio-win.iso from fedorapeople.org/groups/virt/virtio-win, then run: apus image add virtio-win.iso")
         }
         var definition = definition
         definition.cdroms = drives + [CDROMDrive(image: drivers)]
