@@ -107,7 +107,7 @@ struct LegacyEventText {
             .backupsEnded, .replicationConfigured, .replicationDisabled, .replicaCreated,
             .replicaFailedOver, .replicaFailedBack, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite:
             code.rawValue
-        case .warningAcknowledged, .acknowledgmentWithdrawn, .acknowledgmentExpired: code.rawValue
+        case .shareSet, .shareRemoved, .warningAcknowledged, .acknowledgmentWithdrawn, .acknowledgmentExpired: code.rawValue
         case .failoverPointChanged, .failoverCommitted: code.rawValue
         case .vmFailoverStarted, .vmStartFailed, .vmStartBlocked: code.rawValue
         case .siteTokenCreated, .sitePaired, .siteChanged, .siteRemoved, .siteRevoked, .siteKeyAccepted: code.rawValue
