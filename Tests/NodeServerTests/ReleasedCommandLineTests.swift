@@ -11,7 +11,7 @@ struct ReleasedCommandLineTests {
     private static let groups = Dictionary(uniqueKeysWithValues: Apus.configuration.subcommands.map { ($0._commandName, $0) })
 
     /// Returns the parser's error message, or nil if it accepts the arguments.
-    private static func rejection(of arguments: [String]) async -> String? {
+    static func rejection(of arguments: [String]) async -> String? {
         // The parser inspects all commands below its root for each line, so a valid line takes a shortcut through its command group.
         if let group = groups[arguments.first ?? ""], (try? group.parseAsRoot(Array(arguments.dropFirst()))) != nil { return nil }
         do {

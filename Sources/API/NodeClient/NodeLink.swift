@@ -271,7 +271,8 @@ final class NodeLink: Sendable {
                 .failed,
                 """
                 Cannot read the certificates in \(identity): \(why). The directory must contain ca-cert.pem and one of the \
-                following: node-cert.pem and node-key.pem, admin-cert.pem and admin-key.pem, or the token that `apus user token` \
+                following: node-cert.pem and node-key.pem, admin-cert.pem and admin-key.pem, or the token that \
+                `apus user token USER LABEL --directory DIRECTORY` \
                 writes.
                 """)
         }

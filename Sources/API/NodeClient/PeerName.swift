@@ -42,7 +42,7 @@ enum PeerName: Sendable, CustomStringConvertible {
                 """
                 no trusted TLS connection (\(error)). Check that both sides have certificates from the same cluster. If you use an \
                 API token, its ca-cert.pem might be from before the cluster renewed its certificate authority (CA). In that case, \
-                create a new token with `apus user token`
+                create a new token with `apus user token USER LABEL`
                 """)
         default: return unreachable(String(describing: error))
         }

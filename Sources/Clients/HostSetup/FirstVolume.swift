@@ -30,7 +30,7 @@ public struct FirstVolume: Hashable, Sendable {
             if let found, let known = existing[found.id], label ?? known == known { return nil }
             throw SetupError(
                 message: "This server already has a volume (\(existing.values.sorted().joined(separator: ", "))). "
-                    + "Omit the path, size and label. To add another volume, use `apus disk add local`.")
+                    + "Omit the path, size and label. To add another volume, use `apus disk add local PATH --label LABEL`.")
         }
         var volume = FirstVolume(path: path, label: label ?? "local")
         guard found == nil else { return volume }

@@ -30,7 +30,7 @@ extension TaskGoal {
             let stopped = promoted.filter { !running.contains($0) && state.machines[$0]?.machine.definition.isTemplate != true }
             let problems = [
                 Self.sentence("Not failed over", vms.filter { !promoted.contains($0) }, "Repeat the command for these VMs."),
-                Self.sentence("Failed over but not running", stopped, "Start them with `apus vm start`."),
+                Self.sentence("Failed over but not running", stopped, "Start them with `apus vm start NAME`."),
             ].compactMap(\.self)
             return problems.isEmpty ? .reached("The failover is complete.") : .unsettled(problems.joined(separator: " "))
         case .failback(let vms):

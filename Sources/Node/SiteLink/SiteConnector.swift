@@ -52,7 +52,10 @@ package struct SiteConnector: Sendable {
 
     private func identity() async throws(APIError) -> (cluster: UUID, key: SiteKey) {
         guard let state = await host.state(), let cluster = state.identity?.id, let key = state.sites?.key else {
-            throw APIError(.unreachable, "This cluster has no site key yet. Pair the sites with `apus site add`.")
+            throw APIError(
+                .unreachable,
+                "This cluster has no site key yet. Pair the sites with "
+                    + "`apus site add NAME --address ADDRESS --token TOKEN`.")
         }
         return (cluster, key)
     }

@@ -23,7 +23,7 @@ extension BackupService {
         guard restoration.file.configuration.cluster.id != member.clusterID else {
             throw error(
                 .refused,
-                "The backup belongs to this cluster. To undelete a VM, use: apus vm restore")
+                "The backup belongs to this cluster. To undelete a VM, use: apus vm restore NAME")
         }
         return try await begin(.restoreCluster, of: restoration.file.configuration.cluster.name.rawValue) { report in
             try await restoration.run(report)

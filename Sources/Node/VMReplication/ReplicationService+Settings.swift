@@ -124,7 +124,7 @@ extension ReplicationService {
         if vm.replication == nil, request.force == true, vm.formerReplication != nil || duplicateSite(of: vm, in: state) != nil { return }
         guard let replication = vm.replication else { throw error(.refused, "\(vm.name) is not replicated. See: apus replica list") }
         switch replication.role {
-        case .test: throw error(.refused, "\(vm.name) is a test copy. End the test with `apus replica test --stop`.")
+        case .test: throw error(.refused, "\(vm.name) is a test copy. End the test with `apus replica test \(vm.name) --stop`.")
         case .replica where request.deletesReplicas != true:
             throw error(.refused, "\(vm.name) is a replica. Confirm that it is deleted with its recovery points (--yes).")
         case .superseded where request.force != true:

@@ -15,7 +15,7 @@ extension Planner {
     mutating func checkCreation(_ target: VMTarget) {
         let source = target.source
         if inventory.deletedVMs.contains(target.definition.id) {
-            reject(source, "uuid", "A deleted VM has this UUID. Undelete it with `apus vm restore`, or omit uuid to create a new VM.")
+            reject(source, "uuid", "A deleted VM has this UUID. Undelete it with `apus vm restore NAME`, or omit uuid to create a new VM.")
         }
         if let volume = target.desired.volume, !inventory.volumes.contains(volume) {
             reject(source, "volume", "There is no volume with this label. See: apus disk list")
@@ -49,7 +49,10 @@ extension Planner {
             }
             if (disk.isThin == true) != (existing.isThin == true) {
                 let type = existing.isThin == true ? "thin" : "thick"
-                reject(source, "disks[\(index)].thin", "Disk \(disk.name) is \(type). Omit the field, or see: apus vm convert-disks")
+                reject(
+                    source, "disks[\(index)].thin",
+                    "Disk \(disk.name) is \(type). Omit the field, or convert it: "
+                        + "apus vm convert-disks NAME thin|thick")
             }
         }
         for disk in old.disks where !options.force && !new.disks.contains(where: { $0.name == disk.name }) {

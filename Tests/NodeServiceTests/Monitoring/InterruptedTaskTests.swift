@@ -52,7 +52,7 @@ struct InterruptedTaskTests {
         #expect(failover.outcome(in: state) == .unsettled("Not failed over: web. Repeat the command for these VMs."))
         #expect(isReached(failback, in: state))
         state.machines[vm.name]?.replication?.role = .primary
-        #expect(failover.outcome(in: state) == .unsettled("Failed over but not running: web. Start them with `apus vm start`."))
+        #expect(failover.outcome(in: state) == .unsettled("Failed over but not running: web. Start them with `apus vm start NAME`."))
         #expect(isReached(failover, in: state, running: [vm.name]) && !isReached(failback, in: state))
         #expect("\(TaskGoal.emptyVolume(disk: DiskID("d")).outcome(in: state))".contains("web"))
         #expect(isReached(.emptyVolume(disk: DiskID("other")), in: state))

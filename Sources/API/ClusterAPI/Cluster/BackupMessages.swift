@@ -85,7 +85,7 @@ public enum ClusterBackupError: Error, Hashable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .cut: "The file is truncated or is not a cluster backup. Use a different backup."
-        case .otherFile: "The file is not a cluster backup. Create one with `apus cluster backup`."
+        case .otherFile: "The file is not a cluster backup. Create one with `apus cluster backup FILE`."
         case .newer(let version):
             "The backup was created by Apus \(version) in a format that this version cannot read. Install that version."
         case .altered: "The backup is modified or damaged: its checksum does not match. Use a different backup."

@@ -45,7 +45,7 @@ public struct OpenAPIDocument: Hashable, Sendable, Codable, Described {
     public func encode(to encoder: any Encoder) throws { try json.encode(to: encoder) }
 
     private static let token = JSONValue.object([
-        "type": "http", "scheme": "bearer", "description": "API token from `apus user token`, for use on the web console port.",
+        "type": "http", "scheme": "bearer", "description": "API token of a user, for use on the web console port.",
     ])
 
     private static let preference = JSONValue.object([

@@ -47,7 +47,8 @@ final class ConsoleSessions: CallerFinder {
         guard words.count == 2, words[0].lowercased() == "bearer" else {
             throw APIError(
                 .signedOut,
-                "Unsupported authorization. Send an API token as Authorization: Bearer TOKEN. Create one with `apus user token`.")
+                "Unsupported authorization. Send an API token as Authorization: Bearer TOKEN. Create one with "
+                    + "`apus user token USER LABEL`.")
         }
         guard let user = await authority.user(bearing: String(words[1])) else {
             throw APIError(.signedOut, "The API token is not valid: it was revoked, has expired, or belongs to another cluster.")

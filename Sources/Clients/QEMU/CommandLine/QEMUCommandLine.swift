@@ -88,7 +88,7 @@ public enum CommandLineError: Error, Hashable, Sendable, CustomStringConvertible
         case .noTap(let vm, let interface): "Network adapter \(interface) of \(vm) has no tap device on this node."
         case .noFirmwareVariables(let vm): "\(vm) uses UEFI but has no extent for its UEFI variables. Delete the VM and create it again."
         case .noTPM(let vm):
-            "\(vm) cannot have a TPM on nodes that use a fixed node list. Set firmware: bios, or create a cluster: apus cluster create"
+            "\(vm) cannot have a TPM on nodes that use a fixed node list. Set firmware: bios, or create a cluster: apus cluster create NAME"
         case .noGenerationID(let vm): "This node cannot read the generation ID of \(vm). Check `apus cluster status`, and try again."
         case .socketPathTooLong(let path):
             "\(path) exceeds the limit of 107 bytes for a Unix socket path. Use a shorter runtime directory."

@@ -42,7 +42,9 @@ public enum VolumeError: Error, Hashable, CustomStringConvertible {
         case .noRoom(let volume, let asked, let largest, let free):
             "\(volume) does not have enough free space for \(size(asked)): the largest contiguous free range is \(size(largest)), and the "
                 + "total free space is \(size(free))."
-        case .tooManyExtents(let volume): "The extent table of volume \(volume) is full. Move disks to another volume: apus vm move-disks"
+        case .tooManyExtents(let volume):
+            "The extent table of volume \(volume) is full. Move disks to another volume: "
+                + "apus vm move-disks NAME VOLUME"
         case .wrongDisk(let slot, let volume): "Ownership slot \(slot.index) belongs to \(slot.disk), not to \(volume)."
         case .noSuchSlot(let slot): "\(slot.disk) has no ownership slot \(slot.index)."
         case .noFreeSlot(let volume): "\(volume) has no free ownership slot: all \(VolumeLayout.ownershipSlotCount) are in use."

@@ -12,7 +12,7 @@ extension MembershipService {
     public func membership() async throws(APIError) -> Membership {
         var state = Membership.State.free
         var note =
-            "\(node) is not a member of a cluster. Create one with `apus cluster create`, or run `apus node add` on a node "
+            "\(node) is not a member of a cluster. Create one with `apus cluster create NAME`, or run `apus node add TOKEN` on a node "
             + "of an existing cluster."
         if let member {
             if let eviction = context.folder.eviction() {
@@ -54,7 +54,7 @@ extension MembershipService {
     func createCluster(_ request: CreateClusterRequest, then next: Continuation? = nil) async throws(APIError) -> ClusterChange {
         if let member {
             throw error(
-                .refused, "\(node) is already a member of cluster \(member.cluster). Add other nodes with `apus node add`.")
+                .refused, "\(node) is already a member of cluster \(member.cluster). Add other nodes with `apus node add TOKEN`.")
         }
         let joinHandler = try context.joinHandler
         let (node, folder, founder) = (node, context.folder, NewCluster(witness: storage))

@@ -82,7 +82,8 @@ extension VolumeService {
         guard let id, let listed = state.backends?[id], listed != backend else { return }
         throw error(
             .refused,
-            "The cluster already has this disk as the \(BackendSummary(listed)). To change its monitors or key, run: apus disk set \(id)")
+            "The cluster already has this disk as the \(BackendSummary(listed)). To change its monitors or key, run: "
+                + "apus disk set \(id) --monitors HOSTS --keyring FILE")
     }
 
     private func addVolume(

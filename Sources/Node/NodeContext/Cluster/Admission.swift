@@ -56,7 +56,7 @@ package final class Admission: Sendable {
             .forbidden,
             "The configuration of cluster \(list.cluster) does not list this certificate of \(holder.role.rawValue) " + "\(holder.name)"
                 + (list.isCurrent
-                    ? ". On a cluster node, use the current certificate in \(identity). As a user, use an API token (apus user token). "
+                    ? ". On a cluster node, use the current certificate in \(identity). As a user, use an API token. "
                         + "If the node was evicted, add it again."
                     : " in the copy on \(node), which has no quorum and may be out of date. Run the command on \(node) directly."),
             node: node)

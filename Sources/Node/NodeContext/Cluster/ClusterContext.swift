@@ -87,7 +87,7 @@ public final class ClusterContext: Sendable {
         throw APIError(
             .refused,
             "\(node) is not a member of a cluster. Create one with `apus cluster create NAME --nodes \(node),...`, or run "
-                + "`apus node add` on a node of an existing cluster.", node: node)
+                + "`apus node add TOKEN` on a node of an existing cluster.", node: node)
     }
 
     /// Begins to serve a node, and shows what it is.

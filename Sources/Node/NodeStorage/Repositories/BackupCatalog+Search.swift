@@ -172,7 +172,9 @@ extension BackupCatalog {
         if let only = matching.first, matching.count == 1 { return only }
         guard !newest.isEmpty else {
             throw error(
-                .notFound, "\(request.location) has no readable configuration of another cluster. Restore VMs with: apus backup restore")
+                .notFound,
+                "\(request.location) has no readable configuration of another cluster. Restore VMs with: "
+                    + "apus backup restore NAME")
         }
         let choices = newest.map { one in
             let cluster = one.file.configuration.cluster

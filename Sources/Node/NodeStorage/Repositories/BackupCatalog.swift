@@ -76,7 +76,7 @@ package struct BackupCatalog: NodeComponent {
         error(
             .refused,
             "\(node) finds repository \(id.prefix(8)) in \(location), but the cluster uses repository \(known.prefix(8)). Check that the "
-                + "right share is mounted. To change to this repository, run `apus backup add` with --new-repository.")
+                + "right share is mounted. To change to this repository, run `apus backup add PLAN --new-repository`.")
     }
 
     /// The record of a repository with the connection settings of a request. Rejects settings that the cluster cannot store.

@@ -41,7 +41,7 @@ enum MemberTests: TestFamily {
                     .all, "No partition of the cluster has quorum: \(best.standing)",
                     cure: """
                         Bring the missing nodes or the witness back online. If they are permanently lost, run: apus cluster start \
-                        --force-quorum.
+                        --force-quorum --reason TEXT
                         """
                 ), headline: "the cluster has no quorum")
         }
@@ -90,7 +90,7 @@ enum MemberTests: TestFamily {
                     .node(node), "\(node) cannot reach \(name). \(problem)",
                     cure: """
                         Give \(node) access to the witness (check LUN masking, zoning and mounts), or choose another witness with \
-                        `apus cluster quorum set --witness`.
+                        `apus cluster quorum set --witness auto`.
                         """
                 ), headline: "\(node) cannot reach the witness")
         }

@@ -56,7 +56,8 @@ enum DiskListTests: TestFamily {
             return TestOutcome(
                 ValidationFinding.warning(
                     .all, "The nodes have no shared disk.",
-                    cure: "Give every node access to the same LUNs, or add a Ceph volume to the cluster with `apus disk add ceph`."))
+                    cure: "Give every node access to the same LUNs, or add a Ceph volume to the cluster with "
+                        + "`apus disk add ceph POOL/IMAGE --label LABEL`."))
         }
         var findings: [ValidationFinding] = []
         var clauses: [String] = []

@@ -71,7 +71,8 @@ extension PairingService {
         guard let newest = lineage.first, state.mayClaim(site.id, lineage: lineage) else {
             throw error(
                 .refused,
-                "The other cluster is known here with a different key. Run `apus site token --replace NAME` here, and `apus site add` there."
+                "The other cluster is known here with a different key. Run `apus site token --replace NAME` here, and "
+                    + "`apus site add NAME --address ADDRESS --token TOKEN` there."
             )
         }
         site.fingerprint = newest
@@ -110,7 +111,7 @@ extension PairingService {
         guard !missing(in: status).isEmpty else { return status }
         status.problem =
             "These nodes of site \(name) have not connected to this cluster: \(missing(in: status).joined(separator: ", ")). Allow TCP "
-            + "port \(SiteAddress.standardPort) in both directions. With NAT, run `apus site set NAME --address` at the other site."
+            + "port \(SiteAddress.standardPort) in both directions. With NAT, run `apus site set NAME --address ADDRESS` at the other site."
         return status
     }
 

@@ -29,10 +29,12 @@ extension SiteToken {
         let compact = input.prefix(1_024).lowercased().filter { !$0.isWhitespace }
         guard compact.hasPrefix(Self.prefix) else {
             throw APIError(
-                .invalid, "Invalid pairing token. Tokens start with \"\(Self.prefix)\". Run `apus site token` at the other site.")
+                .invalid,
+                "Invalid pairing token. Tokens start with \"\(Self.prefix)\". Run `apus site token --quota SIZE` at the other "
+                    + "site.")
         }
         let mistyped = APIError(
-            .invalid, "The pairing token is incomplete or mistyped. Copy the whole token that `apus site token` printed.")
+            .invalid, "The pairing token is incomplete or mistyped. Copy the whole token from the other site.")
         let fields = compact.dropFirst(Self.prefix.count)
         guard let bytes = Base32.bytes(of: fields.dropFirst(64)), bytes.count == 16 + Self.secretBytes + Self.checksumBytes else {
             throw mistyped

@@ -53,7 +53,8 @@ package struct MachineBackupService: MachinePart, OwnerRouting {
         guard !plans.isEmpty else {
             throw error(
                 .refused,
-                "No backup plan \(request.plan.map { "named \($0) " } ?? "")includes \(name). Add the VM to a plan with `apus backup add`, "
+                "No backup plan \(request.plan.map { "named \($0) " } ?? "")includes \(name). Add the VM to a plan with "
+                    + "`apus backup add PLAN`, "
                     + "or back it up to files with: apus vm backup \(name) DIRECTORY")
         }
         for plan in plans {

@@ -60,7 +60,7 @@ extension ClusterRestoration {
         var sentences = ["\(count) of the \(backup.machines.count) VMs of the cluster \(backup.cluster.name) are restored."] + failures
         if !lacking.isEmpty { sentences.append("These VMs have no backup in the cluster's repositories: \(Self.list(lacking)).") }
         if !newer.isEmpty {
-            sentences.append("These VMs are newer than the configuration; use `apus backup restore`: \(Self.list(newer.sorted())).")
+            sentences.append("These VMs are newer than the configuration; use `apus backup restore NAME`: \(Self.list(newer.sorted())).")
         }
         if !startsMachines, count > 0 { sentences.append("To start the VMs that were running, repeat the command with --start.") }
         sentences += plans.restored + plans.missing + warnings

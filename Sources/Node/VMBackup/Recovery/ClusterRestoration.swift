@@ -163,7 +163,7 @@ package struct ClusterRestoration: Sendable {
         for site in sites { try await order(.changeSites(change: .pair(site: site))) { $0.site(site.id) != nil } }
         return sites.map {
             "Site \($0.name) does not trust this new cluster yet. Run `apus site token --replace NAME` there, then `apus site add "
-                + "\($0.name)` here."
+                + "\($0.name) --address ADDRESS --token TOKEN` here."
         }
     }
 

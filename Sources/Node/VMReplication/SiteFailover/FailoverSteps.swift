@@ -100,7 +100,10 @@ struct FailoverSteps: SitePart {
     private func failBack(_ vm: isolated some SiteHandle) async throws -> RecoveryPoint {
         try await whileStopped(vm, role: .superseded, doing: "Failing back") { entry, replication in
             guard await registry.state?.site(replication.site) != nil else {
-                throw error(.refused, "The site that took over \(entry.name) is no longer paired. Pair it again with: apus site add")
+                throw error(
+                    .refused,
+                    "The site that took over \(entry.name) is no longer paired. Pair it again with: "
+                        + "apus site add NAME --address ADDRESS --token TOKEN")
             }
             let now = clock.wallTime.date
             let id = entry.machine.definition.id

@@ -96,7 +96,7 @@ struct SiteFailover: SitePart {
     /// Ignores primaries with nothing to commit, so that the request can be repeated.
     private func commit(_ request: SiteFailoverRequest) async throws -> [SiteFailoverResult] {
         guard request.point == nil else {
-            throw error(.invalid, "A commit keeps the current disks. Select a point with: apus replica failover")
+            throw error(.invalid, "A commit keeps the current disks. Select a point with: apus replica failover NAME")
         }
         let entries = try await select(request, role: .primary) { $0.awaitsCommit }
         return await performUnlessCanceled(.commit, on: entries.filter(\.awaitsCommit))

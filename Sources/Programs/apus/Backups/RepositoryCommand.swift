@@ -71,8 +71,8 @@ struct AddRepository: RemoteCommand {
         for warning in status.warnings { Console.progress("Warning: \(warning)\n") }
         try show(status) {
             """
-            Added the repository \(status.location). Restore one VM with `apus backup restore`, or a lost cluster with `apus backup \
-            recover`.
+            Added the repository \(status.location). Restore one VM with `apus backup restore NAME`, or a lost cluster with `apus backup \
+            recover \(status.location)`.
             """
         }
     }

@@ -60,7 +60,9 @@ struct DiskCommand: AsyncParsableCommand {
                     disk.freeByteCount.map(Units.bytes), disk.backend?.description ?? "\(disk.vendor) \(disk.product)",
                     disk.backend == nil ? disk.serial : nil)
             }
-            var text = table.text(none: "No shared disk is visible. Check the SAN settings in /etc/apus/node.yaml, or run: apus disk add")
+            var text = table.text(
+                none: "No shared disk is visible. Check the SAN settings in "
+                    + "/etc/apus/node.yaml, or run: apus disk add local PATH --label LABEL")
             for disk in disks where disk.freeByteCount != nil && disk.volumeState != .unused {
                 guard let grown = disk.grownByteCount else { continue }
                 text +=

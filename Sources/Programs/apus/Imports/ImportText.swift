@@ -8,7 +8,7 @@ enum ImportText {
         for status in imports {
             table.add(status.name.rawValue, status.node.rawValue, status.source, status.phase.rawValue, status.problem ?? progress(status))
         }
-        return table.text(none: "There are no imports. Start one with: apus vm import")
+        return table.text(none: "There are no imports. Start one with: apus vm import SOURCE")
     }
 
     static func details(_ status: ImportStatus) -> String {

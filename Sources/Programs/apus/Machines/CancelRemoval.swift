@@ -23,7 +23,9 @@ struct CancelRemoval: RemoteCommand {
         try show(after) {
             let lines = pending.map { device in
                 after.machine.definition.devices.contains(device)
-                    ? "\(name) keeps \(device)." : "The removal of \(device) has already completed. Add it again with `apus vm set`."
+                    ? "\(name) keeps \(device)."
+                    : "The removal of \(device) has already completed. Add it again with "
+                        + "`apus vm set \(name) KEY=VALUE`."
             }
             return lines.isEmpty ? "\(name) has no pending removal." : lines.joined(separator: "\n")
         }

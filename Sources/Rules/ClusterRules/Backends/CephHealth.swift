@@ -79,7 +79,7 @@ public struct CephHealth: Hashable, Sendable {
         if poolFlags.contains("full") || clusterFlags.contains("full") {
             return BackendProblem(
                 .full, "Ceph pool \(pool) is full.",
-                remedy: "VMs pause when they need more space. To free space, delete VMs with `apus vm delete --purge`. "
+                remedy: "VMs pause when they need more space. To free space, delete VMs with `apus vm delete NAME --purge`. "
                     + (poolFlags.contains("full_quota") ? quota : capacity))
         }
         let isNearQuota = statistics?.quotaUsage ?? 0 >= Self.quotaWarningLevel

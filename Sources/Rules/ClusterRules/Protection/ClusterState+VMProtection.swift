@@ -33,8 +33,10 @@ extension ClusterState {
             }
             if let absent = others.first(where: { $0.presence != .up }) { return "Bring \(absent.name) back online." }
             return cause == .possibleOwners
-                ? "Add a possible owner with `apus vm set`." : "Add memory or a node, or stop VMs that you do not need."
-        case .policy: return "Raise the failure limit with `apus vm set`, or wait until it expires."
+                ? "Add a possible owner with `apus vm set NAME owners=NODE,NODE`."
+                : "Add memory or a node, or stop VMs that you do not "
+                    + "need."
+        case .policy: return "Raise the failure limit with `apus vm set NAME failures=COUNT/TIME`, or wait until it expires."
         case .incompatible: return "Add the missing resources to another node, or change the settings of the VM."
         case .storage: return "Restore the storage access of the other nodes."
         case .network: return "Connect another node to the networks of the VM. See: apus network list"

@@ -97,7 +97,12 @@ extension ClusterState {
     fileprivate func quorumProblems(_ impacts: [FailureImpact]) -> [ProtectionProblem] {
         guard !isSingleServer else { return [] }
         guard nodes.count > 1 else {
-            return [.init(.quorum, .warning, "A cluster with one node cannot fail over.", remedy: "Add another node with `apus node add`.")]
+            return [
+                .init(
+                    .quorum, .warning, "A cluster with one node cannot fail over.",
+                    remedy: "Add another node with "
+                        + "`apus node add TOKEN`.")
+            ]
         }
         return [false, nil].compactMap { (keepsQuorum: Bool?) in
             let names = impacts.filter { $0.keepsQuorum == keepsQuorum }.map { $0.node?.rawValue ?? "the witness" }

@@ -65,7 +65,7 @@ extension ClusterState {
             let cause = isBackedUp == nil ? "does not report its backup plans" : "has no backup plan that includes it"
             warnings.append(
                 "After the move, this site no longer backs up \(vm.name), and site \(site.name) \(cause). "
-                    + "Add the VM to a plan there with `apus backup add`.")
+                    + "Add the VM to a plan there with `apus backup add PLAN`.")
         }
         if vm.uncommittedFailover != nil {
             warnings.append("The move commits the failover of \(vm.name), which deletes its unpinned recovery points at this site.")
@@ -88,10 +88,10 @@ extension ClusterState {
     /// The protection that each replica lacks after a site failover. Replicas with the same problem share one message.
     public func siteFailoverWarnings(about replicas: [ClusterMachine]) -> [VMName: [String]] {
         let unplanned = Set(replicas.filter { backupPlanNames(including: $0.machine.definition).isEmpty }.map(\.name))
-        let backups = "No backup plan of this site includes \(Self.list(unplanned)). After the failover, use `apus backup add`."
+        let backups = "No backup plan of this site includes \(Self.list(unplanned)). After the failover, use `apus backup add PLAN`."
         return replicas.reduce(into: [:]) { warnings, vm in
             guard let site = vm.replication?.site else { return }
-            let replication = "After the failover, replication stops until you run `apus replica failback` at site \(siteName(site))."
+            let replication = "After the failover, replication stops until you run `apus replica failback NAME` at site \(siteName(site))."
             warnings[vm.name] = (unplanned.contains(vm.name) ? [backups] : []) + [replication]
         }
     }
@@ -112,7 +112,7 @@ extension ClusterState {
         if !replicated.isEmpty {
             warnings.append(
                 "The replication of \(Self.list(replicated.map(\.name))) is not restored. Make sure that the other site has not taken "
-                    + "over, then pair the sites again and use `apus replica add`.")
+                    + "over, then pair the sites again and use `apus replica add NAME --to SITE`.")
         }
         let tags = Set((backup.replicationRules ?? []).map(\.tag)).subtracting((replicationRules ?? []).map(\.tag))
         if !tags.isEmpty { warnings.append("The replication rules for these tags are not restored: \(Self.list(tags)).") }

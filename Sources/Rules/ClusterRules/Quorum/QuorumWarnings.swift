@@ -18,7 +18,7 @@ extension ClusterState {
                 "With Disk Only, the cluster stops if the witness disk fails, even if all nodes are up. Use it only for repairs.")
         }
         if nodes.count == 1, !isSingleServer {
-            warnings.append("A cluster with one node cannot fail over. Add another node with `apus node add`.")
+            warnings.append("A cluster with one node cannot fail over. Add another node with `apus node add TOKEN`.")
         }
         if nodes.count > 1, nodes.count.isMultiple(of: 2), witness.witness == .none {
             warnings.append(

@@ -29,7 +29,7 @@ public struct RestoredProtection: Hashable, Sendable {
         guard let former else {
             warnings.append(
                 "The backup has no readable record of the high availability policy and the replication of \(original.name). "
-                    + "Configure them with `apus vm set` and `apus replica add`.")
+                    + "Configure them with `apus vm set \(vm.name) KEY=VALUE` and `apus replica add \(vm.name) --to SITE`.")
             restorePlans([], of: vm, in: state)
             return
         }
@@ -91,14 +91,16 @@ public struct RestoredProtection: Hashable, Sendable {
             preconditions += SettingsKey.backupPlan(name: name).expecting(state.revision(of: .backupPlan(name: name)))
             isBackedUp = true
         }
-        if !isBackedUp { warnings.append("No backup plan includes \(vm.name). Add it to a plan with `apus backup add`.") }
+        if !isBackedUp { warnings.append("No backup plan includes \(vm.name). Add it to a plan with `apus backup add PLAN`.") }
     }
 
     /// - Returns: Whether the VM is replicated again.
     private mutating func restore(_ replication: ProtectionSettings.Replication, of vm: VMDefinition, in state: ClusterState) -> Bool {
         let unpaired = state.site(replication.site) == nil ? "This cluster is not paired with site \(replication.siteName)." : nil
         if let problem = unpaired ?? replication.settings.problem {
-            warnings.append("The replication of \(vm.name) is not restored. \(problem) Configure it with `apus replica add`.")
+            warnings.append(
+                "The replication of \(vm.name) is not restored. \(problem) Configure it with "
+                    + "`apus replica add \(vm.name) --to SITE`.")
             return false
         }
         // A tag rule may have selected another site while the disks were being restored.

@@ -39,7 +39,7 @@ public struct PeerVerdict: Hashable, Sendable {
         let removal = "Delete the replica with `apus replica remove \(name)`, or use --force."
         if runsCopy, claim?.role == .primary {
             problem =
-                "Site \(site) responds and runs \(name). To move the VM without data loss, run `apus vm migrate` there. "
+                "Site \(site) responds and runs \(name). To move the VM without data loss, run `apus vm migrate \(name) --to SITE/` there. "
                 + "To fail over anyway, use --force."
             if claim?.isResumed == true {
                 warnings.append("Site \(site) has not resumed the replication of \(name) yet. A failover does not power that VM off.")

@@ -57,7 +57,7 @@ public struct PointRetention: Hashable, Sendable {
         }
         if keepsPoints {
             let deletion = convertedDisks.isEmpty ? "" : " Apus deletes them if the guest needs that space for a converted disk."
-            warnings.append("The recovery points use volume space until you run `apus replica commit`.\(deletion)")
+            warnings.append("The recovery points use volume space until you run `apus replica commit NAME`.\(deletion)")
             return
         }
         if hasOthers {

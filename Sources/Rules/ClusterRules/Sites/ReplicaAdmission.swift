@@ -40,7 +40,8 @@ public enum ReplicaAdmission {
     public static func check(_ settings: ReplicationSettings, for vm: ClusterMachine) throws(ReplicaRejection) {
         guard settings.isTemporary == true, vm.replication?.settings.isTemporary != true else { return }
         throw ReplicaRejection(
-            "The other site keeps a replica of \(vm.name) from earlier replication. Resume replication with `apus replica add`, or run "
+            "The other site keeps a replica of \(vm.name) from earlier replication. Resume replication with "
+                + "`apus replica add NAME --to SITE`, or run "
                 + "there: apus replica remove \(vm.name)")
     }
 
@@ -61,7 +62,8 @@ public enum ReplicaAdmission {
         let resumes = deleted.replication?.site == site ? "Then keep it to resume replication, or remove it" : "Then remove it"
         return ReplicaRejection(
             "The other site keeps a deleted VM with the same UUID, which can have data that this site lacks. Undelete it there with "
-                + "`apus vm restore \(deleted.machine.definition.id.uuidString.lowercased())`. \(resumes) with `apus vm delete --purge`.")
+                + "`apus vm restore \(deleted.machine.definition.id.uuidString.lowercased())`. \(resumes) with "
+                + "`apus vm delete NAME --purge`.")
     }
 
     /// The volume space of a peer's replicas, including their journals.

@@ -26,7 +26,8 @@ enum ReplicationFault {
         case .stale:
             warning(
                 "Site \(site) no longer replicates \(vms). A failover with --all or --tag skips stale replicas.",
-                "Resume replication there with `apus replica add`, or delete a stale replica here with `apus replica remove`.")
+                "Resume replication there with `apus replica add NAME --to SITE`, or delete a stale replica here with "
+                    + "`apus replica remove NAME`.")
         case .late:
             warning(
                 "Replication of \(vms) with site \(site) is late. A failover would lose more data than planned.", "See: apus replica list")

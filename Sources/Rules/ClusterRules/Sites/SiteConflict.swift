@@ -68,6 +68,6 @@ public enum SiteConflict {
     }
 
     private static func choice(for vm: ClusterMachine, at site: SiteName) -> String {
-        "Decide which copy to keep. Stop the other one, here or at site \(site), and remove it with `apus vm delete`."
+        "Decide which copy to keep. Stop the other one, here or at site \(site), and remove it with `apus vm delete NAME`."
     }
 }

@@ -6,7 +6,7 @@ extension ClusterState {
     public var localDiskProblem: String? {
         guard nodes.count > 1 else { return nil }
         return "A local volume needs a cluster of one node, because other nodes cannot access it. This cluster has \(nodes.count) nodes. "
-            + "Add shared storage instead, with `apus disk add ceph` or `apus disk init`."
+            + "Add shared storage instead, with `apus disk add ceph POOL/IMAGE --label LABEL` or `apus disk init DISK --label LABEL`."
     }
 
     /// Why the storage of the cluster allows no other node; nil if it does.
@@ -15,8 +15,9 @@ extension ClusterState {
         guard let label = volumes[id] else {
             return "Cannot add a node while the cluster has a local disk. Remove the disk first: apus disk remove \(id)"
         }
-        return "Cannot add a node, because it could not access the local volume \(label). Add shared storage with `apus disk add ceph` "
-            + "or `apus disk init`. Then run `apus disk drain \(label)` and `apus disk remove \(label)`."
+        return "Cannot add a node, because it could not access the local volume \(label). Add shared storage with "
+            + "`apus disk add ceph POOL/IMAGE --label LABEL` "
+            + "or `apus disk init DISK --label LABEL`. Then run `apus disk drain \(label)` and `apus disk remove \(label)`."
     }
 
     /// Why a backend disk cannot be the witness; nil for other disks.

@@ -57,7 +57,7 @@ extension ClusterState {
 
     private mutating func setBackupPlan(_ plan: BackupPlan, _ login: BackupLogin?, at place: CommandPlace) throws(CommandRejection) {
         if let mistake = plan.mistake { throw .invalidSetting(mistake) }
-        guard let backups else { throw .invalidSetting("The cluster has no backup key yet. Create the plan again: apus backup add") }
+        guard let backups else { throw .invalidSetting("The cluster has no backup key yet. Create the plan again: apus backup add PLAN") }
         let former = backups.plans[plan.name]
         guard former != nil || backups.plans.count < BackupPlan.mostInCluster else {
             throw .invalidSetting("A cluster can have at most \(BackupPlan.mostInCluster) backup plans.")

@@ -62,7 +62,9 @@ extension ClusterState {
         guard votes.witness == 0 else { throw .witnessStillVotes(self.witness.witness) }
         try check(witness)
         guard (witness == .none) == (number == 0) else {
-            throw .invalidSetting("The witness is not initialized. Initialize it with `apus disk init`, then set it.")
+            throw .invalidSetting(
+                "The witness is not initialized. Set it with `apus cluster quorum set --witness auto`, which "
+                    + "initializes it.")
         }
         if !quorum.isModelAutomatic, !quorum.model.fits(witness) { throw .modelNeedsWitness(quorum.model, witness) }
         self.witness = WitnessStatus(witness: witness, number: number, condition: .present, since: place.time)

@@ -28,7 +28,8 @@ extension ClusterState {
         guard let replication = vm.replication, !replication.role.mayRun else { return vm.incompleteFailoverProblem }
         let site = siteName(replication.site)
         return replication.role == .replica
-            ? "\(vm.name) is a replica of a VM at site \(site). Use `apus replica test` or `apus replica failover` to start it."
+            ? "\(vm.name) is a replica of a VM at site \(site). Use `apus replica test \(vm.name)` or "
+                + "`apus replica failover \(vm.name)` to start it."
             : "Site \(site) took over \(vm.name) in a failover. To replicate it back to this site, run: apus replica failback \(vm.name)"
     }
 

@@ -11,7 +11,8 @@ extension ClusterState {
         let isNew = !backups.locations.contains(location)
         guard !isNew || backups.locations.count < Self.mostRepositories else {
             throw .invalidSetting(
-                "A cluster can have at most \(Self.mostRepositories) backup repositories. See: apus backup repository remove")
+                "A cluster can have at most \(Self.mostRepositories) backup repositories. Remove one with: "
+                    + "apus backup repository remove LOCATION")
         }
         var record = repository
         if let former = backups.repositories?[location], former.id == nil || former.id == repository.id { record.check = former.check }

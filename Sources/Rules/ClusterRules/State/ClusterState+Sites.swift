@@ -133,5 +133,5 @@ extension ClusterState {
 extension SiteInvitation {
     /// The error message for a token that is not stored.
     public static let invalidMessage =
-        "The pairing token has expired or was already used. Create a new one at the other site with `apus site token`."
+        "The pairing token has expired or was already used. Create a new one at the other site with `apus site token --quota SIZE`."
 }

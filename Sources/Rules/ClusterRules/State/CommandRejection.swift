@@ -62,16 +62,16 @@ public enum CommandRejection: Error, Hashable, Sendable, CustomStringConvertible
 
     public var description: String {
         switch self {
-        case .notFormed: "There is no cluster yet. Create one with `apus cluster create`."
+        case .notFormed: "There is no cluster yet. Create one with `apus cluster create NAME`."
         case .alreadyFormed(let name): "The nodes already form the cluster \(name). Destroy it first, or add nodes to it."
-        case .destroyed: "The cluster was destroyed and cannot be changed. Create a new cluster with `apus cluster create`."
+        case .destroyed: "The cluster was destroyed and cannot be changed. Create a new cluster with `apus cluster create NAME`."
         case .invalidFounding(let problem): "The cluster cannot be created: \(problem)"
         case .unknownNode(let node): "No cluster member has the node ID \(node). See `apus node list`."
         case .nodeNumberUsed(let node, let highest):
             "Another node joined in the meantime and took node ID \(node). The next free ID is \(Int(highest) + 1). Try again."
         case .nodeNameUsed(let name): "\(name) is already a member. Give the new node another host name, or evict the existing node."
         case .invalidAddresses(let name, let problem): "\(name) cannot join with these addresses: \(problem)"
-        case .nodeEvicted(let name, let reason): "\(name) was evicted (\(reason)). Reset it, then add it again with `apus node add`."
+        case .nodeEvicted(let name, let reason): "\(name) was evicted (\(reason)). Reset it, then add it again with `apus node add TOKEN`."
         case .nodeIsUp(let name): "\(name) is up. Stop it first with `apus node stop \(name)`."
         case .nodeIsDown(let name, let presence):
             "\(name) is \(presence == .stopped ? "stopped" : "unreachable"). Start it, or wait until it rejoins."
@@ -82,18 +82,19 @@ public enum CommandRejection: Error, Hashable, Sendable, CustomStringConvertible
             "\(name) still has a vote, which must be removed first. Try again when `apus cluster quorum` shows no vote for it."
         case .nodeOwnsMachines(let name, let machines):
             "\(name) still owns \(machines.map(\.rawValue).joined(separator: ", ")). While the node is up, migrate each VM with "
-                + "`apus vm migrate`, or delete it with `apus vm delete`."
-        case .lastNode(let name): "\(name) is the last node. Destroy the cluster with `apus cluster destroy` instead."
+                + "`apus vm migrate NAME`, or delete it with `apus vm delete NAME`."
+        case .lastNode(let name): "\(name) is the last node. Destroy the cluster with `apus cluster destroy NAME` instead."
         case .notDraining(let name): "\(name) is not being drained."
         case .notPaused(let name): "\(name) is not paused."
         case .staleVotes(let proposed, let current):
             "The quorum votes changed in the meantime (current version \(current), proposed \(proposed)). They will be recalculated."
         case .invalidSetting(let problem): problem
         case .modelNeedsWitness(let model, let witness):
-            "\(model) cannot be used with \(witness). Set the witness with `apus cluster quorum set --witness`, or choose another model."
+            "\(model) cannot be used with \(witness). Set the witness with `apus cluster quorum set --witness auto`, or choose another "
+                + "model."
         case .witnessStillVotes(let witness):
             "The \(witness) still has a vote, which must be removed first. Try again when `apus cluster quorum` shows no vote for it."
-        case .noWitness: "The cluster has no witness. Set one with `apus cluster quorum set --witness`."
+        case .noWitness: "The cluster has no witness. Set one with `apus cluster quorum set --witness auto`."
         case .witnessNot(let wanted, let found): "The witness is \(Self.word(found)), not \(Self.word(wanted))."
         case .unknownDisk(let disk): "The cluster does not use the disk \(disk). See `apus disk list`."
         case .diskKnown(let disk): "The cluster already uses the disk \(disk)."
@@ -116,7 +117,7 @@ public enum CommandRejection: Error, Hashable, Sendable, CustomStringConvertible
             "Image \(name) is in a CD-ROM drive of \(machine). Eject it first: `apus vm set \(machine) cdrom=empty`."
         case .sharesRoom(let name, let other):
             "\(name) and \(other) use the same space on a shared disk, and \(other) is started. They would overwrite each other's data. "
-                + "Stop \(other), check which VM still has its data, and delete the other with `apus vm delete`."
+                + "Stop \(other), check which VM still has its data, and delete the other with `apus vm delete NAME`."
         case .notOwner(let machine, let claimed, let owner):
             "\(machine) is now owned by \(owner), not by \(claimed). Try again with the owner that `apus vm show \(machine)` shows."
         case .staleEpoch(let machine, let proposed, let current):

@@ -50,7 +50,7 @@ extension ClusterState {
             for (name, other) in [(overlap.first, overlap.second), (overlap.second, overlap.first)] where problems[name] == nil {
                 problems[name] =
                     "\(name) and \(other) were allocated the same space on a shared disk, so one has overwritten the data of the other. "
-                    + "Check which VM still has its data, and delete the other with `apus vm delete`."
+                    + "Check which VM still has its data, and delete the other with `apus vm delete NAME`."
             }
         }
         return problems

@@ -29,7 +29,7 @@ public enum VolumeWarning: Hashable, Sendable, CustomStringConvertible {
                 + "or enlarge the LUN and run: apus disk grow \(volume) (with --size for a file or Ceph image)"
         case .fewExtents(let volume, let limit):
             "Volume \(volume) uses more than 90% of its \(limit) extents. A VM pauses when its thin disk cannot grow. "
-                + "Move disks to another volume, which also merges their extents: apus vm move-disks"
+                + "Move disks to another volume, which also merges their extents: apus vm move-disks NAME VOLUME"
         }
     }
 }

@@ -72,7 +72,7 @@ enum DiskPreconditions {
         if keys.contains(where: \.isOfCluster) {
             return """
                 A cluster uses this disk (its keys start with 0x4150). Select another disk, or destroy that cluster first: apus \
-                cluster destroy.
+                cluster destroy NAME
                 """
         }
         return """
