@@ -37,7 +37,7 @@ struct DegradedClusterTests {
     }
 
     private func loseStorage(_ stage: ConsoleStage, _ browser: Browser) async throws {
-        let healthy = "1 VM would fail over. No problems found."
+        let healthy = "No problems found. Failover is ready for 1 VM."
         try await stage.open("")
         try await browser.see(healthy, within: .seconds(60))
         try await stage.node("n2").cut(.storage)

@@ -23,7 +23,7 @@ struct ScreenshotTests {
             try await startVMs(stage)
             try await browser.look(.readme)
             try await stage.visit("")
-            try await browser.see("12 VMs would fail over", within: .seconds(90))
+            try await browser.see("Failover is ready for 12 VMs", within: .seconds(90))
             let readable = "[...document.querySelectorAll('.rack a')].filter(a => a.innerText && a.scrollWidth <= a.clientWidth)"
             try await browser.wait(until: "all names are readable", "\(readable).length === 12")
             try await browser.wait(until: "the page is drawn", Page.isDrawn)

@@ -24,7 +24,6 @@ function Frame() {
   useStore(state => JSON.stringify([state.session?.role, state.session?.seesSomeMachines, state.session?.lacksSecondFactor]))
   const hasSessionEnded = useStore(state => state.hasSessionEnded)
   const isLive = useStore(state => state.connection.isLive)
-  const hasRefusal = useStore(state => state.orders.some(order => order.problem))
   const [drawer, setDrawer] = useState('')
   const [hasPalette, setPalette] = useState(false)
   const [hasTasks, setTasks] = useState(false)
@@ -37,7 +36,6 @@ function Frame() {
     // Whoever came by the keyboard goes on in the page, not at the top of the window.
     if (document.activeElement === document.body) document.getElementById('page')?.focus({ preventScroll: true })
   }, [address])
-  useEffect(() => setTasks(hasRefusal), [hasRefusal])
   return h('div.console', {
     'data-drawer': drawer, className: !isLive && 'is-old',
     onClick: event => { if (event.target.closest('.page')) setDrawer('') },

@@ -1,11 +1,12 @@
 import { h, useEffect, useRef, useState } from '../parts/element.js'
 import { Icon, Sign } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
+import { complaints } from '../state/complaints.js'
 import { signOut } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { tasksOf } from '../state/tasks.js'
 import { counted } from '../words/numbers.js'
-import { reportCondition } from '../words/protection.js'
+import { reportCondition, verdictOf } from '../words/protection.js'
 import { setting, toggleTheme } from './settings.js'
 
 /** @param {{ openPalette: () => void, toggleTasks: () => void, toggleDrawer: (name: string) => void }} props */
@@ -13,7 +14,8 @@ export function Top({ openPalette, toggleTasks, toggleDrawer }) {
   const session = useStore(state => state.session)
   const cluster = useCluster()
   const isLive = useStore(state => state.connection.isLive)
-  const { tone, word: sentence } = reportCondition(isLive ? cluster.status?.protection : undefined)
+  const { tone, word: sentence } =
+    isLive ? verdictOf(cluster.status?.protection, complaints(cluster)) : reportCondition(undefined)
   const running = tasksOf(cluster).filter(task => !task.outcome).length
   return h('header.top',
     h('button.tool.drawer', { onClick: () => toggleDrawer('tree'), 'aria-label': 'Cluster tree' }, h(Icon, { name: 'menu' })),

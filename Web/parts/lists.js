@@ -1,6 +1,11 @@
+import { acknowledge } from '../actions/acknowledgments.js'
+import { refusal } from '../state/session.js'
+import { useStore } from '../state/store.js'
+import { inConsole } from '../words/commands.js'
 import { severities } from '../words/conditions.js'
 import { moment } from '../words/times.js'
 import { h, useEffect, useRef } from './element.js'
+import { RemedyControl, remediesIn, withCode } from './message.js'
 import { ConditionSign, Sign } from './sign.js'
 
 /** @param {{ events: ClusterEvent[] }} props */
@@ -9,20 +14,24 @@ export const EventList = ({ events }) => events.length === 0 ? h('p.quiet', 'No 
     h('time', moment(time)), h('span', h(ConditionSign, { is: severities[severity] })), h('bdi', sentence))))
 
 /**
- * Formats the commands that a message encloses in backticks.
- * @param {string} text
- */
-const withCode = text => text.split(/`([^`]+)`/).map((part, index) => index % 2 ? h('code', { key: index }, part) : part)
-
-/**
- * What is wrong, why, and what to do.
+ * What is wrong, what else it affects, and what to do.
  * @param {{ items: import('../state/complaints.js').Complaint[] }} props
  */
-export const ComplaintList = ({ items }) =>
-  h('ul.complaints', items.map((item, index) => h('li', { key: index, className: `is-${item.tone}` },
-    h('span', h(Sign, { name: item.tone, tone: item.tone, word: item.tone === 'bad' ? 'Error' : item.tone === 'unknown' ? 'Unknown' : 'Warning' })),
-    h('p', h('b', withCode(item.what)), item.why && ' ', item.why && withCode(item.why)),
-    item.to && h('a.button.is-slim', { href: item.to }, `Open ${item.open}`))))
+export const ComplaintList = ({ items }) => h('ul.complaints', items.map((item, index) => h(Banner, { key: index, item })))
+
+/** @param {{ item: import('../state/complaints.js').Complaint }} props */
+function Banner({ item: { tone, what, why = '', effects = [], to, open, vm, warningID } }) {
+  const mayAcknowledge = useStore(state => !refusal(state.session, 'administrator'))
+  const remedies = [what, why].flatMap(text => remediesIn(text, vm))
+  return h('li', { className: `is-${tone}` },
+    h('span', h(Sign, { name: tone, tone, word: tone === 'bad' ? 'Error' : tone === 'unknown' ? 'Unknown' : 'Warning' })),
+    h('p', h('b', withCode(inConsole(what))), ' ', withCode([...effects, why].map(inConsole).join(' '))),
+    h('div.remedies',
+      remedies.map((remedy, index) => h(RemedyControl, { key: index, remedy, className: 'button is-slim' },
+        remedy.isView ? `Open ${remedy.label}` : remedy.label)),
+      to && remedies.length === 0 && h('a.button.is-slim', { href: to }, `Open ${open}`),
+      warningID && mayAcknowledge && h('button.button.is-slim', { onClick: () => acknowledge(warningID, what) }, 'Acknowledge…')))
+}
 
 /**
  * The server's warnings about a change, each shown once.

@@ -1,6 +1,7 @@
 import { change, current, useStore } from '../state/store.js'
 import { h, useEffect, useRef, useState } from './element.js'
 import { WarningList } from './lists.js'
+import { linked } from './message.js'
 
 /**
  * Asks before something is done.
@@ -57,7 +58,11 @@ function OpenQuestion({ question }) {
     setBusy(false)
   }
   return h('dialog.question', { ref: dialog, onClose: () => answer(undefined), 'aria-labelledby': 'question' },
-    h('form', { method: 'dialog', onSubmit: event => { event.preventDefault(); if (isReady) confirm() } },
+    h('form', {
+      method: 'dialog', onSubmit: event => { event.preventDefault(); if (isReady) confirm() },
+      // A link in an error leads to a page behind the dialog.
+      onClick: event => { if (event.target.closest('a')) answer(undefined) },
+    },
       h('h2', { id: 'question' }, title),
       h('p', text),
       h(WarningList, { warnings: question.warnings }),
@@ -68,7 +73,7 @@ function OpenQuestion({ question }) {
       choice && h('p', h('label.check',
         h('input', { type: 'checkbox', checked: input.isChecked, onChange: event => setInput({ ...input, isChecked: event.target.checked }) }),
         choice.label)),
-      problem && h('p.refused', { role: 'alert' }, h('bdi', problem)),
+      problem && h('p.refused', { role: 'alert' }, linked(problem)),
       h('div.row',
         h('button.button', { type: 'button', onClick: () => answer(undefined) }, isBusy ? 'Close' : 'Cancel'),
         h('button.button', { className: isDangerous ? 'is-dangerous' : 'is-primary', disabled: !isReady, autoFocus: !field }, yes))))

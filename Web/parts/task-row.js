@@ -9,6 +9,7 @@ import { clock, dateOf, duration, moment } from '../words/times.js'
 import { Bar } from './bar.js'
 import { h } from './element.js'
 import { heads } from './heading.js'
+import { linked } from './message.js'
 import { useNow } from './now.js'
 import { ConditionText } from './sign.js'
 
@@ -26,7 +27,7 @@ export function TaskRow({ task }) {
   const page = pageOfTask(task, mayControl)
   const details = task.problem ?? taskProgress(task)
   return h('tr',
-    h('td', { title: `Task ${task.id.slice(0, 8).toLowerCase()}` }, page ? h('a', { href: page }, title) : title, details && h('p.small.quiet', h('bdi', details))),
+    h('td', { title: `Task ${task.id.slice(0, 8).toLowerCase()}` }, page ? h('a', { href: page }, title) : title, details && h('p.small.quiet', linked(details))),
     h('td', h(ConditionText, { is: taskCondition(task) }), ' ', h(TaskBar, { task }), h('p.small.quiet.on-phone', moment(startedAt))),
     h('td.less', userOf(task)),
     h('td.less', task.node),

@@ -4,25 +4,62 @@ import { reportCondition, verdictTones } from '../words/protection.js'
 import { pageOf } from './address.js'
 import { hasFault, hasOldKeys, isIsolated, nameOf, sortedMachines } from './machines.js'
 
-/** @typedef {{ tone: Tone, what: string, why?: string, to?: string, open?: string }} Complaint why: and what to do; open: who is there */
+/**
+ * @typedef {object} Complaint one cause, shown as one banner
+ * @property {Tone} tone
+ * @property {string} what
+ * @property {string[]} [effects] the problems that it causes
+ * @property {string} [why] details, and what to do
+ * @property {string} [to] the page with the details
+ * @property {string} [open] the name of that page
+ * @property {string} [vm] the only affected VM
+ * @property {string} [warningID] present if an administrator can acknowledge it
+ */
+
+/** @type {Tone[]} */
+const worstFirst = ['bad', 'warning', 'unknown']
 
 /**
- * What somebody should look at: the worst first.
+ * Everything that needs attention, the worst first.
  * @param {Cluster} cluster
  * @returns {Complaint[]}
  */
 export function complaints(cluster) {
   const { protection, otherWarnings, warnings } = cluster.status ?? {}
+  const notices = protection?.notices ?? []
   /** @type {Complaint[]} */
-  const reported = protection?.problems.map(problem => ({ ...complaintOf(problem), ...linkOf(problem) }))
-    ?? [{ tone: 'unknown', what: reportCondition(protection).word }]
+  const reported = protection
+    ? causesOf([...protection.problems, ...notices]).map(([problem, effects]) => ({ ...complaintOf(problem, effects), ...linkOf(problem) }))
+    : [{ tone: 'unknown', what: reportCondition(protection).word }]
   /** @type {Complaint[]} */
-  const others = (otherWarnings ?? warnings ?? []).map(what => ({ tone: 'warning', what }))
+  const others = (otherWarnings ?? warnings ?? []).filter(what => !notices.some(notice => notice.message === what))
+    .map(what => ({ tone: 'warning', what }))
   return [...aboutMachines(cluster), ...reported, ...others, ...aboutKeys(cluster)]
+    .sort((a, b) => worstFirst.indexOf(a.tone) - worstFirst.indexOf(b.tone))
 }
 
-/** @param {ProtectionProblem} problem @returns {Complaint} */
-export const complaintOf = ({ severity, message, remedy }) => ({ tone: verdictTones[severity], what: message, why: remedy })
+/**
+ * One banner for each cause among some problems, such as those of a node.
+ * @param {ProtectionProblem[]} problems
+ */
+export const complaintsOf = problems => causesOf(problems).map(([problem, effects]) => complaintOf(problem, effects))
+
+/**
+ * Groups problems by cause. An effect whose cause is not among them counts as a cause.
+ * @param {ProtectionProblem[]} problems
+ * @returns {[ProtectionProblem, ProtectionProblem[]][]}
+ */
+const causesOf = problems => problems.filter(({ causedBy }) => !causedBy || !problems.some(({ id }) => id === causedBy))
+  .map(cause => [cause, problems.filter(({ causedBy }) => causedBy && causedBy === cause.id)])
+
+/** @param {ProtectionProblem} cause @param {ProtectionProblem[]} effects @returns {Complaint} */
+function complaintOf(cause, effects) {
+  const { message, remedy, machines, id, canAcknowledge } = cause
+  const tone = worstFirst.find(tone => [cause, ...effects].some(({ severity }) => verdictTones[severity] === tone)) ?? 'warning'
+  // An effect often repeats its cause after the first sentence.
+  const texts = effects.map(effect => effect.message.replace(/(?<=\.) [^]*/, ''))
+  return { tone, what: message, effects: texts, why: remedy, vm: machines.length === 1 ? machines[0] : undefined, warningID: canAcknowledge ? id : undefined }
+}
 
 /**
  * The page with the details of a problem.

@@ -1,4 +1,3 @@
-import { inConsole } from '../words/commands.js'
 import { NotFound, begin, reasonOf } from './calls.js'
 import { pause } from './pause.js'
 import { change, current, until } from './store.js'
@@ -57,7 +56,7 @@ export async function order(title, method, path = '', body, hearing = {}) {
       dismiss(id)
       return fallback()
     }
-    const reason = inConsole(reasonOf(problem))
+    const reason = reasonOf(problem)
     if (refused && !isAccepted) {
       dismiss(id)
       return refused(reason)

@@ -21,3 +21,16 @@ export function predictedCurve({ memoryBytes, linkBytesPerSecond, dirtyBytesPerS
   }
   return points
 }
+
+/**
+ * The pause that the guest will get, in milliseconds. The progress only predicts that of an immediate switchover, and a live migration
+ * does not switch over while this is above its limit.
+ * @param {MigrationOrder} order
+ * @param {MigrationProgress} progress
+ * @param {MigrationPlan} [plan]
+ */
+export function expectedDowntime({ kind, maxBlackoutMilliseconds, site }, { predictedBlackoutMilliseconds: immediate, elapsedMilliseconds }, plan) {
+  // A move between sites also pauses for the handover, which only its plan includes.
+  if (immediate === undefined || site) return plan?.predictedBlackoutMilliseconds
+  return kind === 'quick' ? elapsedMilliseconds + immediate : Math.min(immediate, maxBlackoutMilliseconds)
+}

@@ -62,11 +62,11 @@ test('An import with an error or an unknown phase is not shown as healthy', () =
 
 test('messages refer to the console instead of commands and options', () => {
   for (const [message, expected] of [
-    ['See: apus import show web-1', 'See the Imports page.'],
+    ['See: apus import show web-1', 'See "Imports".'],
     ['Use a warm import (--warm).', 'Use a warm import.'],
     ['Specify the size: --memory 4GiB', 'Specify the size in the "Memory" field.'],
     ['Specify its path: --disk vda=PATH', 'Specify its path on the command line: apus vm import SOURCE --disk vda=PATH'],
-    ['Start it with: apus vm start web', 'Start it with the "Start" action.'],
+    ['Start it with: apus vm start web', 'Start it with "Start".'],
     ['Run: grub-install --force-extra-removable', 'Run: grub-install --force-extra-removable'],
   ]) assert.equal(inImportWizard(message), expected)
 })

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { diskNameProblem, roomProblem } from '../state/machine-wish.js'
 import { isTaskOf, tasksOf } from '../state/tasks.js'
-import { inConsole } from '../words/commands.js'
 import { taskProgress } from '../words/tasks.js'
 
 const GiB = 2 ** 30
@@ -19,18 +18,6 @@ test('Disks that are larger than their volume are told before anything is asked 
 test('A machine and its disk have 35 characters together', () => {
   assert.equal(diskNameProblem('a'.repeat(29), [{ name: 'system' }]), undefined)
   assert.match(diskNameProblem('a'.repeat(30), [{ name: 'system' }]), /35 characters/)
-})
-
-test('A refusal names what the page has, and not a command', () => {
-  const cases = [
-    ['Power it off with: apus vm stop web1 --force', 'Power it off with the "Power off" action.'],
-    ['Stop it first with `apus vm stop web1`. Then retry.', 'Stop it first with the "Shut down" action. Then retry.'],
-    ['Start it with: apus vm start web1', 'Start it with the "Start" action.'],
-    ['Cancel it with: apus vm migrate web1 --cancel', 'Cancel it with the "Cancel" button in the task list.'],
-    ['See: apus vm snapshot list web-1', 'See the page of web-1.'],
-    ['Delete it with: apus vm delete web1', 'Delete it with: apus vm delete web1'],
-  ]
-  for (const [message, expected] of cases) assert.equal(inConsole(message), expected)
 })
 
 test('A task shows its amount, rate and remaining time, and a stalled task shows no time', () => {

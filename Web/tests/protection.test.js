@@ -3,7 +3,11 @@ import { test } from 'node:test'
 import { emptyCluster, fold } from '../state/cluster.js'
 import { impactOf, needsAttention, protectionOf } from '../state/protection.js'
 import { inactiveReason, machineCondition, nodeCondition } from '../words/conditions.js'
-import { impactCondition, protectionDetails, protectionSummary, reportCondition } from '../words/protection.js'
+import { impactCondition, protectionDetails, protectionSummary, reportCondition, verdictOf } from '../words/protection.js'
+
+Object.assign(globalThis, { React: {}, addEventListener: () => {} })
+const { complaints, complaintsOf } = await import('../state/complaints.js')
+const { expectedDowntime } = await import('../state/prediction.js')
 
 const vm = (name, more) => ({ owner: 'n1', state: 'running', machine: { definition: { name } }, ...more })
 const clusterWith = protection => fold(emptyCluster, {
@@ -51,4 +55,28 @@ test('A VM that cannot be queried is not called stopped', () => {
   assert.equal(machineCondition(isolated).word, 'Isolated')
   assert.equal(inactiveReason(isolated), 'n1 is isolated.')
   assert.equal(inactiveReason(vm('web1', { state: 'unknown' })), 'The state of the VM is unknown.')
+})
+
+test('One cause is one banner with the tone of its worst effect, and counts once in the top bar', () => {
+  const cause = { kind: 'quorum', severity: 'warning', message: 'No witness.', remedy: 'Set one.', machines: [], id: 'quorum-1' }
+  const effect = { kind: 'failover', severity: 'critical', message: 'No failover. No quorum.', remedy: 'Set one.', machines: ['a'], causedBy: cause.id }
+  const protection = report([effect, cause])
+  const banners = complaints(clusterWith(protection))
+  assert.deepEqual(banners.map(({ tone, effects, warningID }) => [tone, effects, warningID]), [['bad', ['No failover.'], undefined]])
+  assert.deepEqual(verdictOf(protection, banners), { sign: 'bad', tone: 'bad', word: '1 problem: No witness.' })
+  assert.deepEqual(complaintsOf([effect]).map(({ what }) => what), [effect.message])
+})
+
+test('A notice is shown once, and the top bar is not green beside it', () => {
+  const notice = { kind: 'backup', severity: 'warning', message: 'No backup.', remedy: '', machines: [], id: 'backup-1', canAcknowledge: true }
+  const protection = { ...report([]), notices: [notice] }
+  const banners = complaints(fold(emptyCluster, { cluster: { protection, nodes: [], otherWarnings: [notice.message] } }))
+  assert.deepEqual(banners.map(({ warningID }) => warningID), [notice.id])
+  assert.equal(verdictOf(protection, banners).tone, 'warning')
+})
+
+test('The expected downtime of a live migration is never above its limit', () => {
+  const downtime = (kind, predictedBlackoutMilliseconds) =>
+    expectedDowntime({ kind, maxBlackoutMilliseconds: 300 }, { predictedBlackoutMilliseconds, elapsedMilliseconds: 1000 })
+  assert.deepEqual([downtime('live', 22_000), downtime('live', 40), downtime('quick', 22_000), downtime('live')], [300, 40, 23_000, undefined])
 })

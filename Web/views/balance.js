@@ -2,6 +2,7 @@ import { automaticBalancing } from '../actions/cluster.js'
 import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { pageOf } from '../state/address.js'
 import { call, route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
@@ -29,7 +30,7 @@ export function Balance() {
     h(Heading, { title, note: 'Recommended migrations to even out the load. They start when you confirm.' },
       Boolean(moves?.length) && h('button.button.is-primary', { onClick: apply, disabled: isOrdered || Boolean(mayNot), title: mayNot },
         isOrdered ? 'Started' : `Start ${counted(moves?.length ?? 0, 'migration')}`)),
-    !moves && h('p.quiet', problem ?? 'Comparing the nodes…'),
+    !moves && h('p.quiet', linked(problem) ?? 'Comparing the nodes…'),
     moves?.length === 0 && h('p', 'The nodes are balanced.'),
     Boolean(moves?.length) && h('table',
       heads({ VM: '', From: '', To: '', Reason: '' }),
@@ -37,7 +38,7 @@ export function Balance() {
         h('th', { scope: 'row' }, h('a', { href: pageOf('machines', move.machine) }, move.machine)),
         h('td', move.from),
         h('td', move.to),
-        h('td', move.reason))))))
+        h('td', linked(move.reason)))))))
 }
 
 /**

@@ -1,6 +1,7 @@
 import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
@@ -29,7 +30,7 @@ export function FencingOrder() {
       title: 'Fencing order',
       note: 'A failed node must be fenced, so that it cannot write to disks, before its VMs restart elsewhere. Apus tries the methods in this order.',
     }),
-    !report ? h('p.quiet', problem ?? 'Loading…') : h('table.is-small',
+    !report ? h('p.quiet', linked(problem) ?? 'Loading…') : h('table.is-small',
       heads({ Order: 'number', Method: '', '': '' }),
       h('tbody', report.order.map((level, index) => h('tr', { key: level },
         h('td.number', index + 1),

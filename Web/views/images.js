@@ -3,6 +3,7 @@ import { addImage, removeImage } from '../actions/images.js'
 import { Page } from '../frame/page.js'
 import { h } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { pageOf } from '../state/address.js'
 import { useImages } from '../state/images.js'
 import { refusal } from '../state/session.js'
@@ -29,7 +30,7 @@ export const Images = ({ mayRemove }) => h('section',
 /** @param {{ mayRemove: boolean }} props */
 function ImageTable({ mayRemove }) {
   const { answer: images, problem } = useImages()
-  return !images ? h('p.quiet', problem ?? 'Loading…') : images.length === 0 ? h('p.quiet', 'No images.') : h('table',
+  return !images ? h('p.quiet', linked(problem) ?? 'Loading…') : images.length === 0 ? h('p.quiet', 'No images.') : h('table',
     heads({ Name: '', Size: 'number', Volume: '', 'Attached to': '', 'SHA-256': 'less', '': '' }),
     h('tbody', images.map(image => h(ImageRow, { key: image.name, image, mayRemove }))))
 }

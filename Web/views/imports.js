@@ -9,8 +9,7 @@ import { pageOf } from '../state/address.js'
 import { useImports } from '../state/imports.js'
 import { toggled } from '../state/sets.js'
 import { useCluster, useStore } from '../state/store.js'
-import { inConsole } from '../words/commands.js'
-import { importCondition, sourceLabel } from '../words/imports.js'
+import { importCondition, inImportWizard, sourceLabel } from '../words/imports.js'
 import { counted } from '../words/numbers.js'
 import { taskProgress } from '../words/tasks.js'
 import { duration, moment } from '../words/times.js'
@@ -55,7 +54,7 @@ function StatusCell({ status }) {
   const { phase, task, syncedAt, cutoverSeconds, problem } = status
   const details = [
     task && taskProgress(task), phase === 'ready' && syncedAt && `Last synchronized: ${moment(syncedAt)}`,
-    cutoverSeconds && `Cutover time: ${duration(cutoverSeconds * 1000)}`, problem && inConsole(problem),
+    cutoverSeconds && `Cutover time: ${duration(cutoverSeconds * 1000)}`, problem && inImportWizard(problem),
   ]
   return h('td', h(ConditionText, { is: importCondition(status) }), ' ', task && h(TaskBar, { task }),
     details.map((text, index) => text ? h('p.small.quiet', { key: index }, h('bdi', text)) : null))

@@ -1,5 +1,6 @@
 import { Curve } from '../parts/curve.js'
 import { h, together, useState } from '../parts/element.js'
+import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { axisTop, fittingHours } from '../state/axes.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -41,7 +42,7 @@ export function History({ subject, tops }) {
   return together(
     h('h2.subhead', 'Usage history', h('span.choice.is-slim', { role: 'group', 'aria-label': 'Time range' },
       Object.entries(spans).map(([name, span]) => h('button', { key: name, 'aria-pressed': span === hours, onClick: () => select(span) }, name)))),
-    !answer ? h('p.quiet', problem ?? 'Loading…')
+    !answer ? h('p.quiet', linked(problem) ?? 'Loading…')
       : isEmpty ? h('p.quiet', 'No data in this time range. A node records a value every five minutes.')
       : h('div.graphs', inOrder(answer.curves).map(({ figure, values }) =>
         h(Graph, { key: figure, history: answer, figure, values, top: tops?.[figure] }))))

@@ -1,6 +1,7 @@
 import { screenReason } from '../actions/machines.js'
 import { h, together, useEffect, useState } from '../parts/element.js'
 import { EventList } from '../parts/lists.js'
+import { linked } from '../parts/message.js'
 import { Spark } from '../parts/spark.js'
 import { eventsAbout, pageOf } from '../state/address.js'
 import { hadName, isOn, machineLoads, nameOf } from '../state/machines.js'
@@ -68,7 +69,7 @@ function Thumbnail({ machine }) {
   const mayNot = useStore(state => machineRefusal(state.session, 'operator'))
   const reason = mayNot ?? screenReason(machine)
   return h('div.thumbnail',
-    reason ? h('p.small', reason) : h(Screen, { name, isViewOnly: true }),
+    reason ? h('p.small', linked(reason)) : h(Screen, { name, isViewOnly: true }),
     isOn(machine) && !mayNot && h('a.button.is-slim', { href: pageOf('machines', name, reason ? 'serial' : 'screen') },
       `Open ${reason ? 'serial console' : 'console'}`))
 }

@@ -1,5 +1,6 @@
 import { h } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
 import { useMigrations } from '../state/calls.js'
 import { hadName, nameOf } from '../state/machines.js'
@@ -16,7 +17,7 @@ const outcomes = { completed: good('Completed'), failed: bad('Failed'), cancelle
  */
 export function MoveHistory({ machine }) {
   const { answer: migrations, problem } = useMigrations(machine.epoch)
-  if (!migrations) return h('p.quiet', problem ?? 'Loading…')
+  if (!migrations) return h('p.quiet', linked(problem) ?? 'Loading…')
   const records = migrations.flatMap(migration => migration.record ?? [])
     .filter(record => record.order.vm === nameOf(machine) && hadName(machine, record.startedAt))
   if (!records.length) return h('p.quiet', `No migration of ${nameOf(machine)} is recorded.`)

@@ -3,6 +3,7 @@ import { createNetwork, networkActions } from '../actions/networks.js'
 import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -55,7 +56,7 @@ const pauseBetweenLooks = 5000
 function MachineNetworks({ nodes, networks, problem, selected, select }) {
   return h('section',
     h('h2.subhead', 'VM networks', h('span.quiet', 'A VM can migrate only to nodes that have its networks.')),
-    !networks && h('p.quiet', problem ?? 'Loading…'),
+    !networks && h('p.quiet', linked(problem) ?? 'Loading…'),
     networks?.length === 0 && h('p', 'No VM networks are defined.'),
     Boolean(networks?.length) && h('table.by-node.stacked',
       h('thead', h('tr', h('th', 'Network'), h('th', 'VMs'), h('th', 'Traffic'), nodes.map(node => h('th', { key: node }, node)))),
@@ -68,7 +69,7 @@ function MachineNetworks({ nodes, networks, problem, selected, select }) {
         h('td', { 'data-title': 'VMs' }, machines.length ? some(machines) : '-'),
         h('td', { 'data-title': 'Traffic' }, bandwidth(Object.values(reach).reduce((sum, one) => sum + (one.bytesPerSecond ?? 0), 0))),
         nodes.map(node => h('td', { key: node, 'data-title': node }, h(ConditionText, { is: networkAt(reach[node]) }),
-          reach[node]?.problem && h('p.small.quiet', reach[node].problem))))))))
+          reach[node]?.problem && h('p.small.quiet', linked(reach[node].problem)))))))))
 }
 
 /** @param {ClusterNetwork} network */

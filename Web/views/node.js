@@ -7,7 +7,7 @@ import { ConditionText } from '../parts/sign.js'
 import { Spark } from '../parts/spark.js'
 import { eventsAbout, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
-import { complaintOf } from '../state/complaints.js'
+import { complaintsOf } from '../state/complaints.js'
 import { isOn, machinesByOwner, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { impactOf, problemsOfNode, protectionOf } from '../state/protection.js'
@@ -38,7 +38,7 @@ export function Node({ name }) {
   return h(Page, { title: name, note: is.word, actions: nodeActions(node, cluster, session), shell: 'apus node list' },
     h(Heading, { title: is.word === 'Failed' ? `${name} has failed` : name, is, note: node.problem ?? details(node, hidesQuorum(cluster) ? undefined : member, is) },
       drain && h('button.button', { onClick: () => stopDraining(name) }, 'Cancel drain')),
-    problems.length > 0 && h('div.attention', h(ComplaintList, { items: problems.map(complaintOf) })),
+    problems.length > 0 && h('div.attention', h(ComplaintList, { items: complaintsOf(problems) })),
     (!isAway || member?.state === 'isolated') && h('p.note', h(Impact, { impact: impactOf(name, cluster), isOnlyNode: cluster.status?.nodes.length === 1 })),
     h('div.columns.is-wide-left',
       h('section',

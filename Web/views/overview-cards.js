@@ -1,5 +1,6 @@
 import { Bar } from '../parts/bar.js'
 import { h, together } from '../parts/element.js'
+import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
@@ -45,7 +46,7 @@ function BackupState({ cluster }) {
   const hasFailed = (/** @type {BackupPlanStatus} */ plan) => Number(planSummary(plan).tone === 'bad')
   return h('section',
     h('h2.subhead', 'Backup state', h('a', { href: pageOf('backups') }, 'All plans')),
-    problem || !plans ? h('p.quiet', problem ?? 'Loading…') : h(Rows, {
+    problem || !plans ? h('p.quiet', linked(problem) ?? 'Loading…') : h(Rows, {
       none: 'The cluster has no backup plan.',
       rows: [...plans].sort((a, b) => hasFailed(b) - hasFailed(a)).map(status => h('li', { key: status.plan.name },
         h('span', status.plan.name, ' ', status.run && h('small.quiet', moment(status.run.beganAt))),

@@ -12,6 +12,7 @@ import { hidesQuorum } from '../state/setup.js'
 import { useCluster, useStore } from '../state/store.js'
 import { good } from '../words/conditions.js'
 import { counted } from '../words/numbers.js'
+import { Acknowledgments } from './acknowledgments.js'
 import { ClusterPicture } from './cluster-picture.js'
 import { FirstSteps } from './first-steps.js'
 import { OverviewCards } from './overview-cards.js'
@@ -27,13 +28,15 @@ export function Overview() {
   const capacity = useCapacity()
   if (!status) return h(Page, { title: 'Overview', actions: [] }, h('p.quiet', 'Loading…'))
   const toDo = [...complaints(cluster), ...aboutCapacity(capacity)]
+  const acknowledgments = status.protection?.acknowledgments
   const sizes = [counted(nodes.size, 'node'), counted(machines.size, 'VM'), counted(volumesOf(cluster).length, 'volume')]
   return h(Page, {
     title: 'Overview', subject: `Cluster ${status.cluster}`, actions: clusterActions(cluster, session), shell: 'apus cluster status',
   },
     machines.size === 0 ? together(h(FirstSteps, { cluster }), h('h2.subhead', title))
       : h(Heading, { title, note: hidesQuorum(cluster) ? undefined : status.configuration }, h('p.aside', sizes.join(', '))),
-    h(Problems, { items: toDo }),
+    h(Problems, { items: toDo, hasAcknowledged: Boolean(acknowledgments) }),
+    acknowledgments && h(Acknowledgments, { acknowledgments }),
     h(ClusterPicture, { cluster, status }),
     h(OverviewCards, { cluster }),
     h('section',
@@ -41,10 +44,10 @@ export function Overview() {
       h(EventList, { events: events.slice(0, eventsShown) })))
 }
 
-/** @param {{ items: import('../state/complaints.js').Complaint[] }} props */
-function Problems({ items }) {
+/** @param {{ items: import('../state/complaints.js').Complaint[], hasAcknowledged: boolean }} props */
+function Problems({ items, hasAcknowledged }) {
   const [showsAll, setShowsAll] = useState(false)
-  if (items.length === 0) return h('p.attention', h(ConditionText, { is: good('No problems found.') }))
+  if (items.length === 0) return h('p.attention', h(ConditionText, { is: good(hasAcknowledged ? 'No new problems found.' : 'No problems found.') }))
   return h('section.attention',
     h('h2.subhead', 'Needs attention'),
     h(ComplaintList, { items: showsAll ? items : items.slice(0, problemsShown) }),

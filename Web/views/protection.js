@@ -1,4 +1,5 @@
 import { h, together } from '../parts/element.js'
+import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
 import {
@@ -14,7 +15,7 @@ export function ProtectionTable({ protection }) {
   return h('table.protection', h('tbody', protectionKinds.map(kind => h('tr', { key: kind },
     h('th', { scope: 'row' }, protectionLabels[kind]),
     h('td', h(ConditionText, { is: protectionCondition(kind, protection[kind]) })),
-    h('td', h('bdi', protectionDetails(kind, protection[kind], now)))))))
+    h('td', linked(protectionDetails(kind, protection[kind], now)))))))
 }
 
 /**

@@ -1,4 +1,5 @@
 import { h, together } from '../parts/element.js'
+import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -13,7 +14,7 @@ const pollInterval = 5000
  */
 export function ReadinessResult({ name, setting }) {
   const { answer, problem } = /** @type {Answer<ReadinessStatus>} */ (useAnswer(route('machines', name, 'readiness'), useNow(pollInterval)))
-  if (problem) return together(h(ConditionText, { is: unknown('Unknown') }), h('p.small', h('bdi', problem)))
+  if (problem) return together(h(ConditionText, { is: unknown('Unknown') }), h('p.small', linked(problem)))
   if (!answer) return h('p.quiet', 'Checking…')
   const isReady = answer.state === 'ready'
   return together(

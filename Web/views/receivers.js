@@ -2,6 +2,7 @@ import { receiverActions } from '../actions/receivers.js'
 import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -25,7 +26,7 @@ export function Receivers() {
     actions: [...actions, [{ label: 'Add receiver…', key: 'a', to: pageOf('add-receiver') }]],
   },
     h(Heading, { title: 'Notifications', note: 'Receivers get cluster events by email or webhook as they occur.' }),
-    !all && h('p.quiet', problem ?? 'Loading…'),
+    !all && h('p.quiet', linked(problem) ?? 'Loading…'),
     all?.length === 0 && h('div',
       h('p', 'No receivers are configured.'),
       h('p.after', h('a.button.is-primary', { href: pageOf('add-receiver') }, 'Add receiver…'))),
@@ -39,7 +40,7 @@ export function Receivers() {
         h('th', { scope: 'row' }, h('a', { href: pageOf('receivers', receiver.name) }, h('b', receiver.name))),
         h('td', toldOf[receiver.leastSeverity]),
         h('td.less', placeOf(receiver)),
-        h('td', h(ConditionText, { is: problem ? warning('Unreachable') : good('OK') }), problem && h('p.small.quiet', problem)))))),
+        h('td', h(ConditionText, { is: problem ? warning('Unreachable') : good('OK') }), problem && h('p.small.quiet', linked(problem))))))),
     test && h(Test, test))
 }
 

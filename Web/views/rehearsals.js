@@ -1,6 +1,7 @@
 import { removeRehearsal, runRehearsal } from '../actions/replication.js'
 import { h, together } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -19,7 +20,7 @@ export function RehearsalList({ hasReplicas, again, reload }) {
   if (!hasReplicas && !statuses?.length) return null
   return h('section',
     h('h2.subhead', 'Rehearsals'),
-    problem && h('p.refused', { role: 'alert' }, problem),
+    problem && h('p.refused', { role: 'alert' }, linked(problem)),
     statuses && (!statuses.length ? h('p', 'No rehearsal is scheduled. A rehearsal tests regularly that the replicas boot.') : h('table',
       heads({ Rehearsal: '', Result: '', 'Recovery time': 'number', 'Next run': 'less', '': '' }),
       h('tbody', statuses.map(status => h(Row, { key: status.schedule.name, status, reload }))))),
@@ -33,7 +34,7 @@ function Row({ status, reload }) {
   const notes = [completedAt && moment(completedAt), result?.problem, abortReason, waitReason].filter(Boolean)
   return h('tr',
     h('th', { scope: 'row' }, h('b', schedule.name), h('br'), h('small.quiet', selectionText(schedule.vms))),
-    h('td', h(ConditionText, { is: rehearsalCondition(status) }), notes.map(note => h('p.small.quiet', { key: note }, h('bdi', note)))),
+    h('td', h(ConditionText, { is: rehearsalCondition(status) }), notes.map(note => h('p.small.quiet', { key: note }, linked(note)))),
     h('td.number', ageText(result?.recoverySeconds)),
     h('td.less', nextRunText(status), h('p.small.quiet', rehearsalScheduleText(schedule))),
     h('td',
@@ -51,5 +52,5 @@ const VMResults = ({ name, result }) => h('details', { open: Boolean(result.prob
     heads({ VM: '', Result: '', 'Recovery time': 'number', 'Data loss': 'number' }),
     h('tbody', result.vms.map(vm => h('tr', { key: vm.name },
       h('th', { scope: 'row' }, vm.name),
-      h('td', h(ConditionText, { is: rehearsedCondition(vm) }), vm.problem && h('p.small.quiet', h('bdi', vm.problem))),
+      h('td', h(ConditionText, { is: rehearsedCondition(vm) }), vm.problem && h('p.small.quiet', linked(vm.problem))),
       h('td.number', ageText(vm.recoverySeconds)), h('td.number', ageText(vm.dataLossSeconds)))))))

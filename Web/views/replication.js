@@ -2,6 +2,7 @@ import { deletePoint, failoverActions, removeRule, removeSite, replicaActions, s
 import { Page } from '../frame/page.js'
 import { h, together, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf, useFilter } from '../state/address.js'
@@ -43,7 +44,7 @@ export function Replication() {
     sites && h(Sites, { sites, mayEdit, reload }),
     h('section',
       h('h2.subhead', 'Replicated VMs'),
-      problem ? h('p.refused', { role: 'alert' }, problem) : !replicas && h('p.quiet', 'Loading…'),
+      problem ? h('p.refused', { role: 'alert' }, linked(problem)) : !replicas && h('p.quiet', 'Loading…'),
       replicas && (replicas.length ? h(Replicas, { replicas, chosen, setName }) : h('p', 'No VM is replicated.'))),
     sites && h(RehearsalList, { hasReplicas: Boolean(replicas?.some(({ role }) => role === 'replica')), again, reload }),
     rules.length > 0 && h(Rules, { rules, mayEdit, reload }),
@@ -58,7 +59,7 @@ const Sites = ({ sites, mayEdit, reload }) => h('section',
     h('tbody', sites.map(({ name, addresses, grant, usedBytes, problem, lastContact }) => h('tr', { key: name },
       h('th', { scope: 'row' }, h('b', name), h('br'), h('small.quiet', addresses.join(', '))),
       h('td', h(ConditionText, { is: problem ? bad('Unreachable') : lastContact ? good('Connected') : waiting('Connecting') }),
-        problem && h('p.small.quiet', h('bdi', problem), lastContact && ` Last contact: ${moment(lastContact)}.`)),
+        problem && h('p.small.quiet', linked(problem), lastContact && ` Last contact: ${moment(lastContact)}.`)),
       h('td', outOf(bytes(usedBytes), bytes(grant.quotaBytes))),
       h('td.less', mappingText(grant.networks) || '-'),
       h('td', mayEdit && together(
@@ -76,9 +77,9 @@ const Replicas = ({ replicas, chosen, setName }) => h('table.choose',
     h('td', roleText(status),
       status.uncommittedFailover && h('p.small', h(ConditionText, { is: failoverCondition(status.uncommittedFailover) }))),
     h('td', h(ConditionText, { is: replicaCondition(status) }),
-      status.progress?.freezeProblem && h('p.small', 'The last freeze failed. ', h('bdi', status.progress.freezeProblem)),
-      status.health !== 'ok' && h('p.small.quiet', h('bdi', status.problem ?? activityText(status))),
-      status.health === 'ok' && status.siteFailover?.reason && h('p.small.quiet', h('bdi', status.siteFailover.reason))),
+      status.progress?.freezeProblem && h('p.small', 'The last freeze failed. ', linked(status.progress.freezeProblem)),
+      status.health !== 'ok' && h('p.small.quiet', linked(status.problem ?? activityText(status))),
+      status.health === 'ok' && status.siteFailover?.reason && h('p.small.quiet', linked(status.siteFailover.reason))),
     h('td.number', ageText(status.lagSeconds)),
     h('td.less', status.health !== 'inactive' && settingsText(status.settings))))))
 
@@ -111,7 +112,7 @@ function Points({ status: { name, role, health }, mayEdit, changes, reload }) {
   const { answer: points, problem } = /** @type {Answer<RecoveryPoint[]>} */ (useSlowAnswer(route('machines', name, 'recovery-points'), again))
   return h('section',
     h('h2.subhead', `Recovery points of ${name}`),
-    !points ? h('p.quiet', problem ?? 'Loading…') : !points.length ? h('p', 'The first copy is not complete yet.') : h('table',
+    !points ? h('p.quiet', linked(problem) ?? 'Loading…') : !points.length ? h('p', 'The first copy is not complete yet.') : h('table',
       heads({ Time: '', ID: 'less', Consistency: '', Retention: '', '': '' }),
       h('tbody', points.map(point => h('tr', { key: point.id },
         h('th', { scope: 'row' }, `${day(point.capturedAt)}, ${clock(point.capturedAt)}`),

@@ -1,6 +1,7 @@
 import { Page } from '../frame/page.js'
 import { h, together } from '../parts/element.js'
 import { Heading } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { saveJSON } from '../parts/save-file.js'
 import { ConditionSign, ConditionText } from '../parts/sign.js'
 import { TestBoard } from '../parts/tests.js'
@@ -26,7 +27,7 @@ export function Report({ id }) {
       { label: 'Print', run: () => print() },
       { label: 'Save as JSON', run: () => saveJSON(`validation-${number}.json`, run), reason: run ? undefined : 'The report is loading.' },
     ]],
-  }, !run ? h('p.quiet', problem ?? 'Loading…') : together(
+  }, !run ? h('p.quiet', linked(problem) ?? 'Loading…') : together(
     h(Heading, { title: kept?.sentence ?? 'Validation report', is: kept && verdicts[kept.verdict], note: about(run) }),
     h(Complaints, { results: run.results }),
     h('section', h('h2.subhead', 'All tests'), h(TestBoard, { tests: run.results })),
@@ -50,7 +51,7 @@ function Complaints({ results }) {
     h('ul.complaints', found.map(({ title, finding: { verdict, reason, cure } }, index) =>
       h('li', { key: index, className: verdict === 'failure' && 'is-bad' },
         h('span', h(ConditionSign, { is: verdicts[verdict] })),
-        h('p', h('b', `${title}.`), ' ', reason, cure && h('br'), cure)))))
+        h('p', h('b', `${title}.`), ' ', linked(reason), cure && h('br'), linked(cure))))))
 }
 
 /** @param {{ category: typeof categories[number], results: TestResult[] }} props */
@@ -65,7 +66,7 @@ function Category({ category: { id, title, purpose }, results }) {
 const Result = ({ result: { verdict, title, proves, findings, tables } }) => h('details.result',
   h('summary', h(ConditionText, { is: verdicts[verdict] }), h('b', title), h('span.quiet', proves)),
   h('ul.plain', findings.map((finding, index) =>
-    h('li', { key: index }, h('b', subjectOf(finding)), finding.reason, isComplaint(finding) && finding.cure && ` ${finding.cure}`))),
+    h('li', { key: index }, h('b', subjectOf(finding)), linked(finding.reason), ' ', isComplaint(finding) && linked(finding.cure)))),
   tables.map((table, index) => h(Facts, { key: index, table })))
 
 /** @param {ValidationFinding} finding */

@@ -2,6 +2,7 @@ import { validate } from '../actions/cluster.js'
 import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { ConditionSign, ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -25,7 +26,7 @@ export function Reports() {
     shell: chosen.length === 2 ? `apus report diff ${numbers}` : 'apus report list',
   },
     h(Heading, { title: 'Validation reports', note: 'Reports are stored on all nodes. Select two reports to compare them.' }),
-    !reports && h('p.quiet', problem ?? 'Loading…'),
+    !reports && h('p.quiet', linked(problem) ?? 'Loading…'),
     reports?.length === 0 && h('p.quiet', 'No validation reports.'),
     Boolean(reports?.length) && h('table.choose',
       heads({ '': '', Date: '', Result: '', Nodes: 'less' }),
@@ -58,5 +59,5 @@ function Difference({ from, to }) {
     changes.length === 0 ? h('p.quiet', `No changes in ${counted(now.results.length, 'test')}.`) : h('table',
       heads({ Test: '', Before: '', After: '', Reason: '' }),
       h('tbody', changes.map(({ title, before, after, reason }) =>
-        h('tr', { key: title }, h('th', { scope: 'row' }, h('b', title)), shown(before), shown(after), h('td', reason))))))
+        h('tr', { key: title }, h('th', { scope: 'row' }, h('b', title)), shown(before), shown(after), h('td', linked(reason)))))))
 }

@@ -3,6 +3,7 @@ import { Page } from '../frame/page.js'
 import { h, together, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { WarningList } from '../parts/lists.js'
+import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
@@ -34,7 +35,7 @@ export function Repositories() {
     ],
   },
     h(Heading, { title: 'Backup repositories', note: 'You can restore from these repositories. A backup plan adds its repository automatically.' }),
-    !repositories ? h('p.quiet', problem ?? 'Loading…') : repositories.length === 0 ? h('p', 'The cluster has no backup repository.')
+    !repositories ? h('p.quiet', linked(problem) ?? 'Loading…') : repositories.length === 0 ? h('p', 'The cluster has no backup repository.')
       : h('table.choose', heads({ '': '', Location: '', Plans: '', 'Last check': '' }),
         h('tbody', repositories.map(repository => h('tr', { key: repository.location },
           h('td', h('input', {

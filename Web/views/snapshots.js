@@ -1,6 +1,7 @@
 import { snapshotActions } from '../actions/copies.js'
 import { h } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { route, useAnswer } from '../state/calls.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { useStore } from '../state/store.js'
@@ -21,7 +22,7 @@ export function Snapshots({ machine }) {
   const { answer, problem } = useAnswer(isThin ? route('machines', name, 'snapshots') : undefined, changes)
   if (!isThin) return h('p.quiet', 'Snapshots require that all disks of the VM are thin-provisioned. ',
     refusal(session, 'operator') ? 'Ask an administrator to convert them.' : 'Use "Convert disks" to change them.')
-  if (!answer) return h('p.quiet', problem ?? 'Loading…')
+  if (!answer) return h('p.quiet', linked(problem) ?? 'Loading…')
   return answer.length === 0 ? h('p.quiet', 'None') : h('table', heads({ Name: '', Created: '', Memory: '', '': '' }),
     h('tbody', [...answer].reverse().map(snapshot => h('tr', { key: snapshot.name },
       h('th', { scope: 'row' }, snapshot.name, snapshot.description && h('p.small.quiet.wrap', h('bdi', snapshot.description))),

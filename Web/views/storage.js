@@ -8,7 +8,7 @@ import { ComplaintList } from '../parts/lists.js'
 import { Sign } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { useCapacity } from '../state/capacity.js'
-import { complaintOf } from '../state/complaints.js'
+import { complaintsOf } from '../state/complaints.js'
 import { carries, imageOf, isEmpty, pieces, unreadableName, volumesOf } from '../state/disks.js'
 import { refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
@@ -114,7 +114,7 @@ function VolumeButtons({ label, disk }) {
  */
 function BackendProblems({ label }) {
   const problems = useCluster().status?.protection?.problems.filter(problem => problem.volumes?.includes(label)) ?? []
-  return problems.length === 0 ? null : h('div.attention', h(ComplaintList, { items: problems.map(complaintOf) }))
+  return problems.length === 0 ? null : h('div.attention', h(ComplaintList, { items: complaintsOf(problems) }))
 }
 
 /** @param {{ disk: SharedDiskStatus }} props */

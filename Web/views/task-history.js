@@ -1,6 +1,7 @@
 import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { taskHeads, TaskRow, userOf } from '../parts/task-row.js'
 import { pageOf, useFilter } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -34,7 +35,7 @@ export function TaskHistory() {
       }),
       h('span.choice', { role: 'group', 'aria-label': 'Result' }, Object.entries(results).map(([value, label]) =>
         h('button', { key: value, 'aria-pressed': value === result, onClick: () => setResult(value) }, label)))),
-    problem && h('p.bad', { role: 'alert' }, problem),
+    problem && h('p.bad', { role: 'alert' }, linked(problem)),
     tasks.length > 0 ? h('table.task-table', taskHeads, h('tbody', tasks.slice(0, limit).map(task => h(TaskRow, { key: task.id, task }))))
       : !problem && h('p.quiet', answer ? 'No tasks found.' : 'Loading…'),
     tasks.length > limit && h('p.after', h('button.button', { onClick: () => setLimit(limit + pageSize) }, 'Show older tasks')))

@@ -2,6 +2,7 @@ import { removeToken, userActions } from '../actions/users.js'
 import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { useStore } from '../state/store.js'
@@ -23,7 +24,7 @@ export function Users() {
     actions: [...chosen ? userActions(chosen, session, reload) : [], [{ label: 'Add user…', key: 'a', to: pageOf('add-user') }]],
   },
     h(Heading, { title: 'Users', note: 'Users can sign in on any node.' }),
-    !users ? h('p.quiet', problem ?? 'Loading…') : h('table.choose',
+    !users ? h('p.quiet', linked(problem) ?? 'Loading…') : h('table.choose',
       heads({ '': '', User: '', Role: '', Authentication: 'less' }),
       h('tbody', users.map(user => h('tr', { key: user.name },
         h('td', h('input', {

@@ -1,6 +1,7 @@
 import { Page } from '../frame/page.js'
 import { h, together } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf, useFilter } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -34,7 +35,7 @@ export function WhatIf() {
     h('div.row', { role: 'group', 'aria-label': 'Nodes that fail' }, [...cluster.nodes.keys()].map(node => h('label.button', { key: node },
       h('input', { type: 'checkbox', checked: nodes.includes(node), onChange: () => select([...toggled(new Set(nodes), node)].join()) }), ' ', node))),
     nodes.length === 0 ? h('p.quiet.after', 'Select the nodes that fail at the same time.')
-      : problem || !answer ? h('p.quiet.after', problem ?? 'Calculating…') : together(
+      : problem || !answer ? h('p.quiet.after', linked(problem) ?? 'Calculating…') : together(
         h('p.after', { role: 'status', className: answer.isQuorumUnknown ? 'unknown' : !answer.hasQuorum && 'bad' }, h('b', answer.summary)),
         answer.machines.length > 0 && h('table.after',
           heads({ VM: '', Node: 'less', Result: '', Reason: '' }),
@@ -42,5 +43,5 @@ export function WhatIf() {
             h('th', { scope: 'row' }, h('a', { href: pageOf('machines', vm.name) }, vm.name)),
             h('td.less', vm.node),
             h('td', h(ConditionText, { is: vm.outcome === 'restarts' ? (vm.cause ? warning : moving)(`Restarts on ${vm.destination}`) : outcomes[vm.outcome] })),
-            h('td', vm.reason)))))))
+            h('td', linked(vm.reason))))))))
 }

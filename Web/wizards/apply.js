@@ -1,6 +1,7 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { call, reasonOf, route } from '../state/calls.js'
@@ -64,7 +65,7 @@ const Steps = ({ report: { steps, notices } }) => together(
     heads({ Step: '', Source: 'less', State: '' }),
     h('tbody', steps.map(({ summary, changes, source, outcome, error }, index) => h('tr', { key: index },
       h('td.wrap', h('bdi', summary),
-        changes.map((change, index) => h('div.small.quiet', { key: index }, h('bdi', change))), error && h('div.bad', h('bdi', error))),
+        changes.map((change, index) => h('div.small.quiet', { key: index }, h('bdi', change))), error && h('div.bad', linked(error))),
       h('td.less', source),
       h('td', h(ConditionText, { is: outcomes[outcome] })))))),
   notices.map((notice, index) => h('p.warning', { key: index }, h('bdi', notice))))

@@ -1,4 +1,5 @@
 import { h, together } from '../parts/element.js'
+import { linked } from '../parts/message.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { Close, Wizard } from './wizard.js'
@@ -8,7 +9,7 @@ export function EncryptionKeys() {
   const { answer: keys, problem } = /** @type {Answer<BackupKey>} */ (useAnswer(route('cluster', 'backup-key')))
   return h(Wizard, { title: 'Backups', cancel: pageOf('backups'), steps: [{
     title: 'Encryption key', buttons: () => h(Close, { to: pageOf('backups') }),
-    show: () => !keys ? h('p.quiet', problem ?? 'Loading…') : together(
+    show: () => !keys ? h('p.quiet', linked(problem) ?? 'Loading…') : together(
       h('p', h('b', 'Store the key outside the cluster,'), ' for example in a password manager. ',
         'If you lose all nodes, you cannot restore any backup without it.'),
       h('p', 'Anyone who has the key and access to the repository can read the backups.'),

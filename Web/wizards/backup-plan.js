@@ -2,6 +2,7 @@ import { h, together, useEffect, useState } from '../parts/element.js'
 import { CheckField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
 import { WarningList } from '../parts/lists.js'
+import { linked } from '../parts/message.js'
 import { go, pageOf } from '../state/address.js'
 import { canSave, newPlanForm, planFormOf, planProblems, planRequestOf } from '../state/backup-plan.js'
 import { call, reasonOf, route, useAnswer } from '../state/calls.js'
@@ -9,7 +10,6 @@ import { order } from '../state/orders.js'
 import { impactWarnings } from '../state/protection-impact.js'
 import { Missing } from '../views/missing.js'
 import { backupTime, shortID } from '../words/backups.js'
-import { inConsole } from '../words/commands.js'
 import { counted } from '../words/numbers.js'
 import { PlanFields } from './backup-plan-fields.js'
 import { Problem, Wizard, reloadable, useStep } from './wizard.js'
@@ -29,7 +29,7 @@ export const PlanEditor = reloadable(PlanEditorForm)
 function PlanEditorForm({ name, reload }) {
   const { answer: statuses, problem } = /** @type {Answer<BackupPlanStatus[]>} */ (useAnswer(route('cluster', 'backups')))
   if (!statuses) {
-    const show = () => h('p.quiet', problem ?? 'Loading…')
+    const show = () => h('p.quiet', linked(problem) ?? 'Loading…')
     return h(Wizard, { title: titleOf(name), cancel: pageOf('backups'), steps: [{ title: 'Plan settings', isReady: false, show }] })
   }
   const plans = statuses.map(({ plan }) => plan)
@@ -70,7 +70,7 @@ function PlanWizard({ original, revision, reload, otherPlans }) {
     try {
       preview = await call('POST', route('cluster', 'backups', 'preview'), request)
     } catch (problem) {
-      return setError(inConsole(reasonOf(problem)))
+      return setError(reasonOf(problem))
     }
     const warnings = original && await impactWarnings({ plans: [request.plan] })
     if (preview.deleted.length === 0 && preview.foreignCount === 0 && !warnings?.length) return save(request)

@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, TextField } from '../parts/fields.js'
+import { linked } from '../parts/message.js'
 import { go, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
@@ -29,7 +30,7 @@ function AutomaticBalancingForm({ reload }) {
   }
   return h(Wizard, { title: 'Automatic balancing', cancel: pageOf('balance'), steps: [{
     title: 'Settings', word: 'Save', next: save, isReady: Object.keys(changes).length > 0,
-    show: () => !settings ? h('p.quiet', status.problem ?? loadProblem ?? 'Loading…') : together(
+    show: () => !settings ? h('p.quiet', linked(status.problem ?? loadProblem) ?? 'Loading…') : together(
       h('p', 'If a node stays above a threshold, the cluster live-migrates VMs to less busy nodes. All placement rules apply.'),
       h(CheckField, { label: 'Enable automatic balancing', isOn: settings.isEnabled, set: isEnabled => set({ isEnabled }) }),
       h('div.fields',

@@ -1,4 +1,5 @@
 import { h, together } from '../parts/element.js'
+import { linked } from '../parts/message.js'
 import { ConditionSign } from '../parts/sign.js'
 import { route, useFollowed } from '../state/calls.js'
 import { bad, good, moving } from '../words/conditions.js'
@@ -16,7 +17,7 @@ export const useChange = id => useFollowed(id && `${route('cluster', 'changes', 
  * @param {{ change?: ClusterChange, problem?: string }} props
  */
 export function ChangeProgress({ change, problem }) {
-  if (!change) return h('p.quiet', problem ?? 'Request sent.')
+  if (!change) return h('p.quiet', linked(problem) ?? 'Request sent.')
   return together(
     h('ul.events', change.steps.map((step, index) => h('li', { key: index },
       h('time', clock(step.at)),
@@ -24,5 +25,5 @@ export function ChangeProgress({ change, problem }) {
       h('span', step.text)))),
     change.outcome && h('p.verdict', { role: 'status' },
       h(ConditionSign, { is: change.outcome === 'done' ? good('Done') : bad('Failed') }),
-      change.message ?? (change.outcome === 'done' ? 'Done' : 'Failed')))
+      linked(change.message) ?? (change.outcome === 'done' ? 'Done' : 'Failed')))
 }

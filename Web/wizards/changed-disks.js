@@ -1,5 +1,6 @@
 import { h, together } from '../parts/element.js'
 import { QuantityInput } from '../parts/fields.js'
+import { linked } from '../parts/message.js'
 import { diskProblem, putBack } from '../state/machine-change.js'
 import { busLabels } from '../words/device-models.js'
 import { nextName } from '../words/names.js'
@@ -44,5 +45,5 @@ const diskCells = (disks, known) => (/** @type {Disk} */ disk, /** @type {(part:
     h('label', h('input', {
       type: 'checkbox', checked: Boolean(disk.isThin), disabled: disk.isKept, onChange: event => change({ isThin: event.target.checked }),
     }), ' Thin'),
-    problem && h('span.bad', problem))
+    problem && h('span.bad', linked(problem)))
 }

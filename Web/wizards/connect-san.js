@@ -1,6 +1,7 @@
 import { h, together, useState } from '../parts/element.js'
 import { Option, TextField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { pageOf } from '../state/address.js'
 import { call, reasonOf, route, useAnswer } from '../state/calls.js'
@@ -33,7 +34,7 @@ function SharedStorage({ node }) {
   // The kernel and multipath add the LUNs some time after a login.
   const { answer: disks, problem: diskProblem } = /** @type {Answer<SharedDiskStatus[]>} */ (useAnswer(route('disks'), useNow(diskRefresh)))
   const luns = disks?.filter(disk => !disk.backend)
-  if (!host) return h('p.quiet', problem ?? 'Loading…')
+  if (!host) return h('p.quiet', linked(problem) ?? 'Loading…')
   return together(
     h('h3', `LUNs of ${node}`),
     diskProblem || !luns?.length ? h('p.quiet', diskProblem ?? (luns ? `${node} sees no shared disk.` : 'Loading…'))

@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { TextField } from '../parts/fields.js'
+import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -19,7 +20,7 @@ function FencingForm({ name, reload }) {
   const { answer: report, problem } = /** @type {Answer<FencingReport>} */ (useAnswer(route('cluster', 'fencing')))
   const node = report?.nodes.find(node => node.name === name)
   if (node) return h(DeviceWizard, { node, reload })
-  const show = () => h('p.quiet', problem ?? 'Loading…')
+  const show = () => h('p.quiet', linked(problem) ?? 'Loading…')
   return h(Wizard, { title: name, cancel: pageOf('nodes', name), steps: [{ title, isReady: false, show }] })
 }
 
@@ -74,5 +75,5 @@ function DeviceTest({ name, path, remove }) {
     answers.length > 0 && h('table.is-small', { role: 'status' }, h('tbody', answers.map(({ node, isOn, problem }) => h('tr', { key: node },
       h('th', { scope: 'row' }, node),
       h('td', h(ConditionText, { is: problem ? bad('Test failed') : good(isOn ? 'Power is on' : 'Power is off') })),
-      h('td', problem))))))
+      h('td', linked(problem)))))))
 }

@@ -1,6 +1,7 @@
 import { h, together, useState } from '../parts/element.js'
 import { Option, QuantityInput } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
 import { route, useAnswer } from '../state/calls.js'
 import { useCluster } from '../state/store.js'
@@ -34,7 +35,7 @@ export function useDestinations(name, isAsked) {
 /** @param {ReturnType<typeof useDestinations> & { name: string }} props */
 export const WhereTo = ({ name, options, problem, best, chosen, setWanted, kind, setKind, most, setMost }) => together(
   h(MoveKind, { kind, setKind }),
-  !options ? h('p.quiet', problem ?? 'Estimating the migration to each node…') : h('table.choose',
+  !options ? h('p.quiet', linked(problem) ?? 'Estimating the migration to each node…') : h('table.choose',
     heads({ '': '', Node: '', Duration: 'number', Downtime: 'number', Forecast: '', 'Free memory': 'number less' }),
     h('tbody', options.map(option =>
       h(Destination, { key: option.node, option, isChosen: option === chosen, choose: () => setWanted(option.node) })))),

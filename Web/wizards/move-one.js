@@ -1,4 +1,5 @@
 import { h, together, useEffect, useMemo } from '../parts/element.js'
+import { linked } from '../parts/message.js'
 import { pageOf } from '../state/address.js'
 import { route, useFollowed } from '../state/calls.js'
 import { memoryOf, nameOf } from '../state/machines.js'
@@ -55,7 +56,7 @@ export function MoveOne({ machine }) {
       },
       {
         title: 'Migrating',
-        show: () => migration ? h(MoveProgress, { migration, samples, plan }) : h('p.quiet', problem ?? 'Request sent.'),
+        show: () => migration ? h(MoveProgress, { migration, samples, plan }) : h('p.quiet', linked(problem) ?? 'Request sent.'),
         buttons: () => together(
           h('span.quiet', 'You can leave this page. The migration continues in the background.'),
           h('button.button', { disabled: !migration || !early.includes(migration.progress.phase), onClick: cancel },

@@ -1,6 +1,8 @@
 import { h, together, useRef } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { Sign } from '../parts/sign.js'
+import { expectedDowntime } from '../state/prediction.js'
 import { bytes } from '../words/numbers.js'
 import { duration, durationOrNone } from '../words/times.js'
 import { MemoryChart, RateChart } from './move-charts.js'
@@ -37,9 +39,9 @@ export function MoveProgress({ migration: { progress, order }, samples, plan }) 
   /** @type {[string, ReactNode, ReactNode?][]} */
   const figures = [
     ['Remaining', progress.totalBytes ? bytes(progress.remainingBytes) : '-'],
-    ['Pass', progress.pass, plan?.predictedPasses && `of about ${plan.predictedPasses}`],
+    ['Pass', Math.max(1, progress.pass)],
     ['Elapsed', duration(Math.max(1000, progress.elapsedMilliseconds)), left > 1000 && `about ${duration(left)} left`],
-    ['Expected downtime', durationOrNone(progress.predictedBlackoutMilliseconds)],
+    ['Expected downtime', durationOrNone(expectedDowntime(order, progress, plan))],
   ]
   return together(
     h('ol.phases', steps.map(({ title }, index) =>
@@ -69,7 +71,7 @@ export function MoveResult({ name, record, samples, plan }) {
   const verdict = isDone ? `${name} is running on ${record.owner ?? record.order.destination}` : `${name} remains on ${record.owner ?? record.source}`
   return together(
     h('p.verdict', { role: 'status' }, h(Sign, { name: isDone ? 'good' : 'bad', tone: isDone ? 'good' : 'bad' }), verdict),
-    !isDone && h('p.quiet', record.message),
+    !isDone && h('p.quiet', linked(record.message)),
     isDone && h('table.is-small',
       heads({ '': '', Predicted: 'number', Measured: 'number' }),
       h('tbody', rows.map(([title, predicted, measured]) =>

@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, Option, TextField } from '../parts/fields.js'
+import { linked } from '../parts/message.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
@@ -40,7 +41,7 @@ function QuorumForm({ reload }) {
   const { status } = useCluster()
   const { answer: basis, problem } = /** @type {Answer<ClusterStatusReport>} */ (useAnswer(route('cluster')))
   if (status && basis) return h(QuorumWizard, { status, basis, reload })
-  const show = () => h('p.quiet', problem ?? 'Loading…')
+  const show = () => h('p.quiet', linked(problem) ?? 'Loading…')
   return h(Wizard, { title: 'Quorum and witness', cancel: pageOf(), steps: [{ title: 'Witness', isReady: false, show }] })
 }
 

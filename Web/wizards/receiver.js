@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { ChoiceField, Option, TextField } from '../parts/fields.js'
+import { linked } from '../parts/message.js'
 import { go, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
@@ -22,7 +23,7 @@ function ChangeReceiverForm({ name, reload }) {
   const status = all?.find(({ receiver }) => receiver.name === name)
   if (status) return h(ReceiverWizard, { status, reload })
   if (all) return h(Missing, { what: 'receiver', name })
-  const show = () => h('p.quiet', problem ?? 'Loading…')
+  const show = () => h('p.quiet', linked(problem) ?? 'Loading…')
   return h(Wizard, { title: name, cancel: pageOf('receivers'), steps: [{ title: 'Receiver settings', isReady: false, show }] })
 }
 

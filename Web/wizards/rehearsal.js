@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { ChoiceField, TextField } from '../parts/fields.js'
+import { linked } from '../parts/message.js'
 import { go, pageOf } from '../state/address.js'
 import { minuteOf } from '../state/backup-plan.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -42,7 +43,7 @@ function RehearsalForm({ name, reload }) {
     { revision: current?.revision ?? 'none', refused: setProblem, accepted: () => go(pageOf('replication')) })
   return h(Wizard, { title: name ? `Edit ${name}` : 'Schedule rehearsal', cancel: pageOf('replication'), steps: [{
     title: 'Settings', word: 'Save', next: save, isReady: Boolean(statuses.answer && schedule.name) && !hasConflict && !isTimeInvalid,
-    show: () => !statuses.answer ? h('p.quiet', statuses.problem ?? 'Loading…') : together(
+    show: () => !statuses.answer ? h('p.quiet', linked(statuses.problem) ?? 'Loading…') : together(
       h('p', 'A rehearsal starts copies of the replicas in an isolated network, waits for each guest to respond, and removes the copies.'),
       h('div.fields',
         !name && h(TextField, { label: 'Name', ...field('name') }),

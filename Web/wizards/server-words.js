@@ -1,4 +1,5 @@
 import { h, together, useEffect, useRef, useState } from '../parts/element.js'
+import { linked } from '../parts/message.js'
 import { nodeOfToken } from '../state/setup.js'
 
 /**
@@ -45,5 +46,5 @@ export function ServerWords({ words, setWords, most = Infinity }) {
       }),
       h('button.button', { disabled: !pending }, 'Add'),
       pending && h('span', nodeOfToken(pending)),
-      problem && h('span.bad', { role: 'alert' }, problem)))
+      problem && h('span.bad', { role: 'alert' }, linked(problem))))
 }

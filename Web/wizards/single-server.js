@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { TextField } from '../parts/fields.js'
+import { linked } from '../parts/message.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
@@ -36,7 +37,7 @@ export function SingleServer({ node }) {
     {
       title: 'Name and storage', word: 'Set up single server', next: setUp,
       isReady: Boolean(host) && isClusterName(name) && path.trim().startsWith('/'),
-      show: () => !host ? h('p.quiet', loadProblem ?? 'Loading…') : together(
+      show: () => !host ? h('p.quiet', linked(loadProblem) ?? 'Loading…') : together(
         h('p', `Apus creates a volume for VM disks and images on ${node}. A single server has no failover, so back up its VMs.`),
         h('div.fields',
           h(TextField, { label: 'Cluster name', hint: 'Use lowercase letters, digits and hyphens. You cannot rename it.', value: name, set: setName }),

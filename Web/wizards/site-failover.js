@@ -2,6 +2,7 @@ import { h, together, useState } from '../parts/element.js'
 import { CheckField, ChoiceField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
 import { WarningList } from '../parts/lists.js'
+import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { call, reasonOf, route, useAnswer } from '../state/calls.js'
@@ -47,7 +48,7 @@ export function SiteFailover({ name, isTest }) {
   }
   const review = {
     title: 'Data loss', word: 'Fail over', next: start, isReady: isAccepted && eligible.length > 0,
-    show: () => !plans ? h('p.quiet', problem ?? 'Checking the recovery points and the other site…') : together(
+    show: () => !plans ? h('p.quiet', linked(problem) ?? 'Checking the recovery points and the other site…') : together(
       h('p', 'The VMs start here in this order. They lack all writes after their recovery points.'),
       h(Plans, { plans }),
       h(WarningList, { warnings: plans.filter(plan => !plan.problem).flatMap(plan => plan.warnings ?? []) }),
@@ -100,7 +101,7 @@ const Plans = ({ plans }) => h('table',
     h('th', { scope: 'row' }, vm), h('td', h('b', dataLossSeconds === undefined ? '-' : `Up to ${ageText(dataLossSeconds)}`),
       isApplicationConsistent && h('p.small.quiet', 'Application-consistent')),
     h('td', `${site}: ${primaryStates[primary]}`),
-    h('td', h(ConditionText, { is: problem ? bad('Skipped') : good('Ready') }), problem && h('p.small.quiet', h('bdi', problem))),
+    h('td', h(ConditionText, { is: problem ? bad('Skipped') : good('Ready') }), problem && h('p.small.quiet', linked(problem))),
     h('td', node ?? '-')))))
 
 /** @param {{ results: SiteFailoverResult[] }} props */
@@ -108,4 +109,4 @@ const Results = ({ results }) => h('table',
   heads({ VM: '', Node: '', 'Age of the data': '', Result: '' }),
   h('tbody', results.map(({ vm, node, dataLossSeconds, problem, isSkipped }) => h('tr', { key: vm },
     h('th', { scope: 'row' }, h('a', { href: pageOf('machines', vm) }, vm)), h('td', node ?? '-'), h('td', ageText(dataLossSeconds)),
-    h('td', h(ConditionText, { is: problem ? bad(isSkipped ? 'Skipped' : 'Failed') : good('Done') }), problem && h('p.small.quiet', h('bdi', problem)))))))
+    h('td', h(ConditionText, { is: problem ? bad(isSkipped ? 'Skipped' : 'Failed') : good('Done') }), problem && h('p.small.quiet', linked(problem)))))))

@@ -1,6 +1,7 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, ChoiceField, optionsOf } from '../parts/fields.js'
 import { WarningList } from '../parts/lists.js'
+import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer, useFollowed } from '../state/calls.js'
@@ -56,15 +57,15 @@ export function SiteMove({ name: initial = '' }) {
       h(Problem, { text: loadProblem })) },
     {
       title: 'Estimate', word: 'Move', next: move, isReady: plan?.refusals.length === 0,
-      show: () => !plan ? h('p.quiet', planProblem ?? 'Checking the destination and measuring the link…')
+      show: () => !plan ? h('p.quiet', linked(planProblem) ?? 'Checking the destination and measuring the link…')
         : together(h('p', h('bdi', plan.summary)), h(WarningList, { warnings: plan.warnings }),
           h(Problem, { text: problem || plan.refusals.join(' ') })),
     },
     {
       title: 'Migration',
-      show: () => !migration ? h('p.quiet', followProblem ?? 'Loading…') : !record ? h(MoveProgress, { migration, samples }) : together(
+      show: () => !migration ? h('p.quiet', linked(followProblem) ?? 'Loading…') : !record ? h(MoveProgress, { migration, samples }) : together(
         h('p.verdict', { role: 'status' }, h(ConditionText, { is: record.outcome === 'completed' ? good('Completed') : bad('Not completed') })),
-        h('p', h('bdi', record.message))),
+        h('p', linked(record.message))),
       buttons: () => !migration || record ? h(Close, { to: back }) : together(
         h('span.quiet', 'You can leave this page. The migration continues in the background.'),
         h('button.button', { onClick: () => cancel(migration.order.vm) }, 'Cancel migration')),

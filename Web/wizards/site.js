@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, ChoiceField, TextField } from '../parts/fields.js'
+import { linked } from '../parts/message.js'
 import { go, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
@@ -108,7 +109,7 @@ function EditSiteForm({ name, reload }) {
     title: 'Settings', word: 'Save', isReady: isValid,
     next: () => order(`Changing the site ${name}`, 'POST', route('sites', name), request,
       { revision: site?.revision, refused: setProblem, accepted: () => go(back) }),
-    show: () => !site ? h('p.quiet', loadProblem ?? 'Loading…') : together(
+    show: () => !site ? h('p.quiet', linked(loadProblem) ?? 'Loading…') : together(
       h('div.fields',
         h(TextField, { ...addressField, value: addresses ?? site.addresses.join(', '), set: setAddresses }),
         fields,

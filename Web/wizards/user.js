@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { Option, TextField } from '../parts/fields.js'
+import { linked } from '../parts/message.js'
 import { go, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
@@ -23,7 +24,7 @@ function ChangeUserForm({ name, reload }) {
   const user = users?.find(user => user.name === name)
   if (user) return h(UserWizard, { user, reload })
   if (users) return h(Missing, { what: 'user', name })
-  const show = () => h('p.quiet', problem ?? 'Loading…')
+  const show = () => h('p.quiet', linked(problem) ?? 'Loading…')
   return h(Wizard, { title: name, cancel: pageOf('users'), steps: [{ title: 'Role and password', isReady: false, show }] })
 }
 

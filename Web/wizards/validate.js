@@ -1,4 +1,5 @@
 import { h, together, useState } from '../parts/element.js'
+import { linked } from '../parts/message.js'
 import { TestBoard } from '../parts/tests.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -22,7 +23,7 @@ export function Validate() {
   const choose = (/** @type {Partial<Choice>} */ part) => setChoice({ ...choice, ...part })
   /** @param {Component<{ offer: ValidationOffer, choice: Choice, choose: typeof choose }>} page */
   const offered = page => () =>
-    offer ? h(page, { offer, choice, choose }) : h('p.quiet', problem ?? 'Loading the available tests…')
+    offer ? h(page, { offer, choice, choose }) : h('p.quiet', linked(problem) ?? 'Loading the available tests…')
 
   const begin = async () => {
     const run = await order('Starting the validation', 'POST', route('validations'), {

@@ -1,6 +1,7 @@
 import { Bar } from '../parts/bar.js'
 import { h, together } from '../parts/element.js'
 import { ComplaintList } from '../parts/lists.js'
+import { linked } from '../parts/message.js'
 import { Sign } from '../parts/sign.js'
 import { TestBoard } from '../parts/tests.js'
 import { route, useFollowed } from '../state/calls.js'
@@ -17,7 +18,7 @@ export const useValidation = id => useFollowed(id && `${route('validations', id)
 
 /** @param {{ run?: ValidationStatus, problem?: string }} props */
 export function ValidationProgress({ run, problem }) {
-  if (!run) return h('p.quiet', problem ?? 'Collecting information from the nodes…')
+  if (!run) return h('p.quiet', linked(problem) ?? 'Collecting information from the nodes…')
   const done = run.tests.filter(test => test.verdict).length
   const underWay = run.tests.filter(test => test.state === 'running')
   const found = complaintsOf(run)

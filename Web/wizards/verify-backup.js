@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { TextField } from '../parts/fields.js'
+import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { begin, reasonOf, route, useSlowAnswer } from '../state/calls.js'
@@ -65,13 +66,13 @@ function TaskResult({ name, taskID = '' }) {
   if (report && report.problem === task.problem && Date.parse(report.verifiedAt) >= Date.parse(task.startedAt)) return h(Result, { name, report })
   return together(
     h(Outcome, { problem: task.problem ?? (task.outcome === 'failed' ? 'The task failed.' : undefined) }),
-    !report && h('p.quiet', problem ?? 'Loading the screenshot…'))
+    !report && h('p.quiet', linked(problem) ?? 'Loading the screenshot…'))
 }
 
 /** @param {{ problem?: string }} props */
 const Outcome = ({ problem }) => together(
   h('p.verdict', { role: 'status' }, h(ConditionText, { is: problem ? bad('Verification failed') : good('Verification passed') })),
-  problem && h('p', h('bdi', problem)))
+  problem && h('p', linked(problem)))
 
 /** @param {{ name: string, report: BackupVerification }} props */
 const Result = ({ name, report }) => together(

@@ -1,4 +1,4 @@
-import { inConsole, replaceEach } from './commands.js'
+import { inConsole } from './commands.js'
 import { bad, good, moving, stopped, unknown, warning } from './conditions.js'
 
 /** @type {Record<ImportStatus['phase'], Condition>} */
@@ -40,11 +40,13 @@ const fields = [
   [/To override: --(?:no-)?tpm/g, 'To override it, use the "TPM" field.'],
   [/To override: --firmware \w+/g, 'To override it, use the "Firmware" field.'],
   [/ with --bridge\./g, ' in the network mapping.'],
-  [/: --disk /g, ' on the command line: apus vm import SOURCE --disk '],
+  [/: --disk (\S+)/g, ' on the command line: apus vm import SOURCE --disk $1'],
+  [/ \(--warm\)/g, ''],
+  [/ with --no-start/g, ' with `apus import cutover NAME --no-start`'],
 ]
 
 /**
  * Adapts a message of an import plan to the wizard.
  * @param {string} text
  */
-export const inImportWizard = text => replaceEach(inConsole(text), fields)
+export const inImportWizard = text => fields.reduce((text, [pattern, value]) => text.replace(pattern, value), inConsole(text))

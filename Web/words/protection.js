@@ -16,7 +16,20 @@ const off = word => ({ sign: 'dash', tone: 'quiet', word })
 /** @param {ProtectionReport | undefined} report @returns {Condition} */
 export function reportCondition(report) {
   if (!report) return unknown('The protection of the VMs is unknown.')
-  return { sign: verdictTones[report.verdict], tone: verdictTones[report.verdict], word: `Protection: ${report.summary}` }
+  return { sign: verdictTones[report.verdict], tone: verdictTones[report.verdict], word: report.summary }
+}
+
+/**
+ * The line of the top bar: the number of banners on the overview and the worst of them, or the summary if there are none.
+ * @param {ProtectionReport | undefined} report
+ * @param {import('../state/complaints.js').Complaint[]} banners the worst first
+ * @returns {Condition}
+ */
+export function verdictOf(report, banners) {
+  if (!report || banners.length === 0) return reportCondition(report)
+  const [{ tone, what }] = banners
+  const firstSentence = what.replace(/(?<=\.) [^]*/, '')
+  return { sign: tone, tone, word: banners.length === 1 ? `1 problem: ${firstSentence}` : `${banners.length} problems. Most severe: ${firstSentence}` }
 }
 
 const impacts = {
