@@ -14,7 +14,7 @@ extension ClusterComponent {
 
     package nonisolated func requireMember() throws(APIError) -> MemberRecord {
         guard let member else {
-            throw error(.refused, "\(node) is not a member of a cluster. Create one with `apus cluster create`.")
+            throw error(.refused, "\(node) is not a member of a cluster. Create one with `apus cluster create NAME`.")
         }
         return member
     }

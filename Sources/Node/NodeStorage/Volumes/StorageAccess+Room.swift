@@ -111,12 +111,15 @@ extension StorageAccess {
             }
             guard draining.isEmpty else {
                 throw APIError(
-                    .refused, "All volumes are being drained. Add one with `apus disk init` or `apus disk add`, or run `apus disk resume`.",
+                    .refused,
+                    "All volumes are being drained. Add one with `apus disk init DISK --label LABEL` or "
+                        + "`apus disk add local PATH --label LABEL`, or run `apus disk resume VOLUME`.",
                     node: name)
             }
             throw APIError(
                 .refused,
-                "The cluster has no volume yet. Add a local disk or a Ceph image with `apus disk add`. On a SAN, list the shared disks "
+                "The cluster has no volume yet. Add a local volume with `apus disk add local PATH --label LABEL`, or a Ceph "
+                    + "volume with `apus disk add ceph POOL/IMAGE --label LABEL`. On a SAN, list the shared disks "
                     + "with `apus disk list`, then run: apus disk init DISK --label NAME",
                 node: name)
         }

@@ -114,7 +114,7 @@ package struct VolumeAllocator: NodeComponent {
             throw error(
                 .refused,
                 "\(id) is the witness of the cluster. Choose another disk, or change the witness first: "
-                    + "apus cluster quorum set --witness")
+                    + "apus cluster quorum set --witness auto")
         }
         let machines = state.machines.values.filter { $0.machine.disks.contains(id) }.map(\.name.rawValue).sorted()
         let images = (state.images ?? [:]).filter { $0.value.extent.disk == id }.map { "the image \($0.key)" }.sorted()

@@ -93,7 +93,9 @@ struct CreateSiteToken: RemoteCommand {
             validMinutes: minutes)
         let reply = try await client.call(Endpoints.createSiteToken, body: request)
         try show(reply) {
-            Console.progress("Use this token once, before \(Units.time(reply.expires)), with `apus site add` at the other site:\n")
+            Console.progress(
+                "Use this token once, before \(Units.time(reply.expires)), with "
+                    + "`apus site add NAME --address ADDRESS --token TOKEN` at the other site:\n")
             return reply.token.exposed
         }
     }
@@ -218,7 +220,7 @@ struct RemoveSite: RemoteCommand {
         try show(removal) {
             removal.peerProblem == nil
                 ? "The pairing with site \(name) was removed at both sites."
-                : "Site \(name) no longer has access to this cluster. It could not be notified, so also run `apus site remove` there."
+                : "Site \(name) no longer has access to this cluster. It could not be notified, so also run `apus site remove NAME` there."
         }
     }
 }

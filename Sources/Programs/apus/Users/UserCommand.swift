@@ -194,8 +194,8 @@ struct MakeToken: RemoteCommand {
         commandName: "token", abstract: "Create an API token for a user.",
         discussion: """
             API clients send the token to port 7061 of any node in the header `Authorization: Bearer TOKEN`. With --directory, the token \
-            is saved together with the cluster's CA certificate. You can then use that directory with `apus --node ADDRESS --identity \
-            DIRECTORY`.
+            is saved together with the cluster's CA certificate. You can then pass that directory to any command, with `--node ADDRESS \
+            --identity DIRECTORY`.
 
             EXAMPLES
               apus user token anna grafana --role reader
