@@ -25,7 +25,7 @@ export function predictedCurve({ memoryBytes, linkBytesPerSecond, dirtyBytesPerS
 /**
  * The pause that the guest will get, in milliseconds. The progress only predicts that of an immediate switchover, and a live migration
  * does not switch over while this is above its limit.
- * @param {MigrationOrder} order
+ * @param {MigrationStatus['order']} order
  * @param {MigrationProgress} progress
  * @param {MigrationPlan} [plan]
  */

@@ -8,6 +8,14 @@ interface AccessTokenReply {
   token: string  // API token for the Authorization: Bearer header on the web console port. It is returned only in this response.
 }
 
+interface Acknowledgment {
+  acknowledgedAt: number  // When the warning was acknowledged, in milliseconds since 1970.
+  id: string  // The ID of the warning.
+  message: string  // The text of the warning.
+  reason: string  // Why the user accepts the warning.
+  user: string  // The user who acknowledged the warning.
+}
+
 type AdapterModel = 'virtio' | 'e1000e' | 'vmxnet3' | 'e1000'
 
 interface ApplyReport {
@@ -588,6 +596,9 @@ interface ProtectionImpactRequest {
 }
 
 interface ProtectionProblem {
+  canAcknowledge?: boolean
+  causedBy?: string
+  id?: string
   kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica'
   machines: string[]  // The affected VMs.
   message: string
@@ -598,6 +609,8 @@ interface ProtectionProblem {
 }
 
 interface ProtectionReport {
+  acknowledgments?: Acknowledgment[]
+  notices?: ProtectionProblem[]
   machines: VMProtection[]  // Sorted by name.
   nodes: FailureImpact[]  // The effect of the failure of each node that is up.
   problems: ProtectionProblem[]  // The most severe first. One problem can affect many VMs.

@@ -2,6 +2,7 @@ import { backupActions, generalBackupActions } from '../actions/backups.js'
 import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
@@ -32,7 +33,7 @@ export function Backups() {
     actions: [...chosen ? backupActions(chosen, session, orders, () => setChanges(changes => changes + 1)) : [], generalBackupActions(session)],
   },
     h(Heading, { title: 'Backups', note: 'Backup plans back up VMs on a schedule.' }),
-    !plans && h('p.quiet', problem ?? 'Loading…'),
+    !plans && h('p.quiet', linked(problem) ?? 'Loading…'),
     plans?.length === 0 && h('p', 'The cluster has no backup plan.'),
     Boolean(plans?.length) && h('table.choose',
       heads({ '': '', Plan: '', Repository: 'less', Schedule: 'less', 'Last run': '', State: '' }),
@@ -45,7 +46,7 @@ export function Backups() {
         h('td.less', status.plan.repository),
         h('td.less', scheduleOf(status.plan), h('br'), h('small.quiet', status.plan.timeZone)),
         h('td', status.run ? moment(status.run.beganAt) : 'Never'),
-        h('td', h(ConditionText, { is: conditionOf(status) }), status.run?.problem && h('p.small.quiet', status.run.problem),
+        h('td', h(ConditionText, { is: conditionOf(status) }), status.run?.problem && h('p.small.quiet', linked(status.run.problem)),
           status.repository?.findings && h('p', h(ConditionText, { is: bad('Repository check failed') })),
           Boolean(status.repository?.warnings.length) && h('p', h(ConditionText, { is: warning('Repository warning') }))))))),
     chosen && h(Repository, { status: chosen }),
@@ -61,7 +62,7 @@ export function Backups() {
             (machine.problem || machine.unfrozen) && h('p.small.quiet', machine.problem ?? `File systems not frozen. ${machine.unfrozen}`)),
           h('td', { 'data-title': 'Verified' }, !machine.verifiedAt ? '-' : h('div',
             h(ConditionText, { is: machine.verificationProblem ? bad('Verification failed') : good(moment(machine.verifiedAt)) }),
-            machine.verificationProblem && h('p.small.quiet', machine.verificationProblem),
+            machine.verificationProblem && h('p.small.quiet', linked(machine.verificationProblem)),
             !refusal(session, 'operator') && h('p', h('button.button.is-slim', {
               onClick: () => setPictured(machine.name), 'aria-label': `Show screenshot of ${machine.name}`,
             }, 'Show screenshot')))),
@@ -92,7 +93,7 @@ const Repository = ({ status: { plan, repository } }) => h('section',
  */
 function VerifiedScreen({ machine }) {
   const { answer: report, problem } = /** @type {Answer<BackupVerification>} */ (useAnswer(route('machines', machine, 'verification')))
-  return report ? h(VerificationScreenshot, { machine, report }) : h('p.quiet', problem ?? 'Loading…')
+  return report ? h(VerificationScreenshot, { machine, report }) : h('p.quiet', linked(problem) ?? 'Loading…')
 }
 
 /** @param {{ machine: string, report: BackupVerification }} props */

@@ -3,6 +3,7 @@ import { Disconnected, useTitle } from '../frame/page.js'
 import { h, together, useEffect, useLayoutEffect, useRef, useState } from '../parts/element.js'
 import { focusOn } from '../parts/focus.js'
 import { HelpLink } from '../parts/help-link.js'
+import { linked } from '../parts/message.js'
 import { go, replace, useAddress } from '../state/address.js'
 import { useStore } from '../state/store.js'
 import { useLeaveGuard } from './leave-guard.js'
@@ -98,7 +99,7 @@ export function Problem({ text, reload }) {
   useEffect(() => { element.current?.scrollIntoView({ block: 'nearest' }) }, [Boolean(text)])
   if (!text) return null
   return h('div.refused', { ref: element, role: 'alert' },
-    h('p', h('bdi', text)), reload && h('button.button.is-slim', { onClick: reload }, 'Reload form'))
+    h('p', linked(text)), reload && h('button.button.is-slim', { onClick: reload }, 'Reload form'))
 }
 
 /**
