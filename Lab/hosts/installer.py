@@ -184,7 +184,7 @@ class Host:
     def ssh(self, script: str) -> str:
         """Runs a script as root, with the installer's password for both SSH and sudo."""
         return run("ip", "netns", "exec", "apus-hosts", "ssh", "-F", STATE / "ssh", "-o", "BatchMode=no", "-o", "PubkeyAuthentication=no",
-                   "-l", "admin", self.name, "sudo -S -p '' sh -e", stdin=f"{PASSWORD}\n{script}\n",
+                   "-l", "admin", self.name, "sudo -k -S -p '' sh -e", stdin=f"{PASSWORD}\n{script}\n",
                    SSH_ASKPASS=str(STATE / "askpass"), SSH_ASKPASS_REQUIRE="force")
 
     def shows_fingerprint(self) -> bool:
@@ -242,7 +242,7 @@ def main(image: Path, names: list[str]) -> None:
     (STATE / "askpass").chmod(0o700)
     create_decoys()
     with ThreadPoolExecutor() as pool:
-        identifiers = sum(pool.map(lambda name: Host(name, image).test(), names), [])
+        identifiers = [each for found in pool.map(lambda name: Host(name, image).test(), names) for each in found]
     require(len(set(identifiers)) == len(identifiers), f"The hosts share an identifier: {identifiers}")
 
 

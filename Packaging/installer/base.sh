@@ -5,9 +5,10 @@
 #   installer/   the unpacked RAM disk of Debian's installer
 #
 # The result is cached until this script or Debian's package lists change. Needs root and a Debian mirror.
+# shellcheck disable=SC2016  # apt and the hooks of mmdebstrap expand these expressions.
 set -euo pipefail
 release=$1
-cache=${APUS_INSTALLER_CACHE:-/var/tmp/apus-installer}
+cache=${APUS_INSTALLER_CACHE:-/var/cache/apus-installer}
 die() { echo "make installer: $*" >&2; exit 1; }
 case $release in
   bookworm) version=12 ;;
@@ -17,7 +18,7 @@ esac
 
 # The system has no os-prober, LVM or mdadm, because they would scan the disks of guests.
 packages=(
-  linux-image-amd64 initramfs-tools systemd-sysv udev dbus libpam-systemd kmod e2fsprogs dosfstools fdisk squashfs-tools eject
+  linux-image-amd64 initramfs-tools systemd-sysv udev dbus libpam-systemd kmod e2fsprogs dosfstools fdisk squashfs-tools
   grub2-common grub-pc-bin grub-efi-amd64-bin grub-efi-amd64-signed shim-signed efibootmgr ucf
   firmware-{linux-free,bnx2,bnx2x,qlogic,realtek} intel-microcode amd64-microcode
   ifupdown bridge-utils iproute2 iputils-ping netbase ethtool nftables chrony openssh-server ca-certificates curl openssl

@@ -21,7 +21,7 @@ ETH0, ETH1 = Interface("eno1", "52:54:00:00:00:0a", True), Interface("eno2", "52
 
 
 def parse(**changes: str | None) -> answers.Answers:
-    entries = {**BASE, **{key.replace("_", "-"): value for key, value in changes.items()}}
+    entries = {key.replace("_", "-"): value for key, value in (BASE | changes).items()}
     return answers.parse("".join(f"{key} = {value}\n" for key, value in entries.items() if value is not None).encode())
 
 

@@ -11,6 +11,7 @@ from .settings import Settings
 
 def plan() -> tuple[Disk, Settings, str | None]:
     """Changes no disk. The last value is the final action of an unattended installation."""
+    hardware.wait_for_disks()
     disks = hardware.disks()
     content = hardware.answer_file(disks)
     if content is None:

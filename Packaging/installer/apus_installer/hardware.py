@@ -26,8 +26,21 @@ def run(*command: str | Path, stdin: str = "") -> str:
     return result.stdout
 
 
+def wait_for_udev() -> None:
+    run("env", "SYSTEMD_IGNORE_CHROOT=1", "udevadm", "settle")
+
+
+def wait_for_disks() -> None:
+    """USB drives and storage controllers report their disks late. Waits up to a minute for 5 seconds without a new disk."""
+    for _ in range(12):
+        before = set(os.listdir("/sys/block"))
+        time.sleep(5)
+        if before == set(os.listdir("/sys/block")):
+            return
+
+
 def disks() -> list[Disk]:
-    run("udevadm", "settle")
+    wait_for_udev()
     devices = json.loads(run("lsblk", "--json", "--bytes", "--output", LSBLK_COLUMNS))["blockdevices"]
     return classify(devices, os.environ["APUS_MEDIUM"], answers.VOLUME_LABEL)
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from . import InstallerError, dialog
 from .disks import ROOT_PARTITION_NAME, Disk
-from .hardware import MEDIUM, run
+from .hardware import MEDIUM, run, wait_for_udev
 from .settings import Settings
 
 TARGET = Path("/mnt")
@@ -30,7 +30,7 @@ def configuration_files(settings: Settings) -> dict[str, str]:
         "etc/network/interfaces": "source /etc/network/interfaces.d/*\n\nauto lo\niface lo inet loopback\n\n"
                                   f"auto br0\niface br0 {'inet' if settings.address.version == 4 else 'inet6'} static\n"
                                   + "".join(f"    {line}\n" for line in bridge),
-        "etc/apus/first-boot": f"ADDRESS={settings.address.ip}\n",
+        "etc/apus/first-boot": f"{settings.address.ip}\n",
     }
 
 
@@ -53,7 +53,7 @@ def install(disk: Disk, settings: Settings) -> None:
     # The layout suits both BIOS and UEFI.
     run("sfdisk", "--lock", "--wipe", "always", "--wipe-partitions", "always", device, stdin=(
         "label: gpt\nsize=1MiB, type=21686148-6449-6E6F-744E-656564454649\nsize=512MiB, type=uefi\ntype=linux\n"))
-    run("udevadm", "settle")
+    wait_for_udev()
     run("mkfs.vfat", "-F", "32", efi)
     run("mkfs.ext4", "-q", "-F", "-m", "1", root)
     run("mount", "-t", "ext4", root, TARGET)
