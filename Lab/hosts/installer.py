@@ -202,6 +202,8 @@ class Host:
         require(f"https://{self.address}:7061/" in screen and fingerprint in "".join(screen.split()), f"{served}The screen shows: {screen}")
         require(f" {self.address}/24 " in self.ssh("ip address show br0"), "br0 does not have the address.")
         require(self.ssh("systemctl --failed --no-legend") == "", f"Units failed: {self.ssh('systemctl --failed')}")
+        require("root=UUID=" in self.ssh("cat /proc/cmdline"), "The host finds its system by a device name.")
+        require(("Secure boot enabled" in self.ssh("dmesg")) == (self.name == "n2"), "Only n2 must have Secure Boot.")
         require("debian-security" in self.ssh("cat /etc/apt/sources.list"), "apt has no source of security updates.")
         files = self.ssh(f"grep -rlsF '{PASSWORD}' /etc /home /root /var/log /var/cache /var/lib/apus || :")
         require(not files, f"The password is in {files}")

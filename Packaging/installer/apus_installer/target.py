@@ -56,6 +56,8 @@ def install(disk: Disk, settings: Settings) -> None:
     wait_for_udev()
     run("mkfs.vfat", "-F", "32", efi)
     run("mkfs.ext4", "-q", "-F", "-m", "1", root)
+    # Without udev's link for the UUID, GRUB would boot by the device name, which can be a SAN disk at the next boot.
+    run("env", "SYSTEMD_IGNORE_CHROOT=1", "udevadm", "trigger", "--settle", root)
     run("mount", "-t", "ext4", root, TARGET)
 
     dialog.show_progress(5, "Copying the system")
