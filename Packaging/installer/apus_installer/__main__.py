@@ -11,16 +11,19 @@ from .settings import Settings
 
 def plan() -> tuple[Disk, Settings, str | None]:
     """Changes no disk. The last value is the final action of an unattended installation."""
-    hardware.wait_for_disks()
-    disks = hardware.disks()
-    content = hardware.answer_file(disks)
+    with dialog.progress():
+        dialog.show_progress(0, "Detecting disks and network interfaces")
+        interfaces = hardware.interfaces()
+        hardware.wait_for_disks()
+        disks = hardware.disks()
+        content = hardware.answer_file(disks)
     if content is None:
-        disk, settings = Questions(disks).ask()
+        disk, settings = Questions(disks, interfaces).ask()
         finish = None
     else:
         try:
             parsed = answers.parse(content)
-            disk, settings, finish = parsed.select_disk(disks), parsed.settings(hardware.interfaces()), parsed.finish
+            disk, settings, finish = parsed.select_disk(disks), parsed.settings(interfaces), parsed.finish
         except InstallerError as error:
             raise InstallerError(f"{answers.FILE_NAME}: {error}") from None
     # While a question was open, a cluster may have formatted the disk, or another disk may have taken its name.
@@ -44,20 +47,20 @@ def main() -> str:
         try:
             disk, settings, finish = plan()
             break
+        except dialog.GoBack:
+            continue  # Detect the hardware again.
         except (InstallerError, OSError) as error:
             print(error, file=sys.stderr, flush=True)
             action = ask_action("The installation cannot start.", f"{error}\n\nNo disk was changed.", {"Try again": "", **endings})
             if action:
                 return action
-    dialog.start_progress()
     try:
-        target.install(disk, settings)
+        with dialog.progress():
+            target.install(disk, settings)
     except (InstallerError, OSError) as error:
         traceback.print_exc()
-        dialog.stop_progress()
         return ask_action(
             "The installation failed.", f"{error}\n\nThe log is {target.LOG}. On the screen, Alt+F2 opens a shell.", endings)
-    dialog.stop_progress()
     host = f"[{settings.address.ip}]" if settings.address.version == 6 else settings.address.ip
     return finish or ask_action(
         "Apus is installed.", f"Reboot and remove the installation medium. Then open https://{host}:7061/ and sign in as admin.", endings)

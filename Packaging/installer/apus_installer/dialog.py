@@ -1,7 +1,8 @@
 """Dialogs through the debconf protocol of Debian's installer. The file `templates` declares them."""
 import re
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import TypeVar
 
 from . import InstallerError
@@ -29,8 +30,8 @@ def ask(title: str, text: str, convert: Callable[[str], Value], default: str = "
         default = answer if kind == "string" else ""
 
 
-def choose(title: str, text: str, choices: list[Value]) -> Value:
-    _send("SUBST apus/select LABELS " + _escape(", ".join(str(choice).replace(",", "\\,") for choice in choices)))
+def choose(title: str, text: str, choices: list[Value], label: Callable[[Value], str] = str) -> Value:
+    _send("SUBST apus/select LABELS " + _escape(", ".join(label(choice).replace(",", "\\,") for choice in choices)))
     _send("SUBST apus/select VALUES " + ", ".join(map(str, range(len(choices)))))
     return choices[int(_show("select", title, text, "0"))]
 
@@ -46,8 +47,13 @@ def show_error(title: str, text: str) -> None:
         return  # Both buttons close the message.
 
 
-def start_progress() -> None:
+@contextmanager
+def progress() -> Iterator[None]:
     _send("PROGRESS START 0 100 apus/progress")
+    try:
+        yield
+    finally:
+        _send("PROGRESS STOP")
 
 
 def show_progress(percent: int, text: str | None = None) -> None:
@@ -55,10 +61,6 @@ def show_progress(percent: int, text: str | None = None) -> None:
     if text:
         _send(f"SUBST apus/step TEXT {_escape(text)}")
         _send("PROGRESS INFO apus/step")
-
-
-def stop_progress() -> None:
-    _send("PROGRESS STOP")
 
 
 def _show(kind: str, title: str, text: str, default: str) -> str:

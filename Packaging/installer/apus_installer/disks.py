@@ -36,9 +36,17 @@ class Disk:
     # Why the disk cannot hold the system.
     refusal: str | None
 
+    @property
+    def size_text(self) -> str:
+        return f"{self.size / 10**12:.1f} TB" if self.size >= 10**12 else f"{self.size / 10**9:.1f} GB"
+
+    @property
+    def row(self) -> str:
+        """A list shows only 65 characters, so the model comes after the parts that distinguish equal disks."""
+        return "  ".join(filter(None, [self.name, self.size_text, self.transport.upper(), self.serial[-20:], self.model]))
+
     def __str__(self) -> str:
-        size = f"{self.size / 10**12:.1f} TB" if self.size >= 10**12 else f"{self.size / 10**9:.1f} GB"
-        parts = [self.model, size, self.transport.upper(), f"serial number {self.serial or 'unknown'}"]
+        parts = [self.model, self.size_text, self.transport.upper(), f"serial number {self.serial or 'unknown'}"]
         return f"{self.name} ({'; '.join(filter(None, parts))})"
 
     def is_named(self, text: str) -> bool:

@@ -26,8 +26,9 @@ def run(*command: str | Path, stdin: str = "") -> str:
     return result.stdout
 
 
-def wait_for_udev() -> None:
-    run("env", "SYSTEMD_IGNORE_CHROOT=1", "udevadm", "settle")
+def refresh_udev() -> None:
+    """Makes udev read all disks again. It misses a changed CD, and what other hosts write to a shared disk."""
+    run("env", "SYSTEMD_IGNORE_CHROOT=1", "udevadm", "trigger", "--settle", "--subsystem-match=block")
 
 
 def wait_for_disks() -> None:
@@ -40,7 +41,7 @@ def wait_for_disks() -> None:
 
 
 def disks() -> list[Disk]:
-    wait_for_udev()
+    refresh_udev()
     devices = json.loads(run("lsblk", "--json", "--bytes", "--output", LSBLK_COLUMNS))["blockdevices"]
     return classify(devices, os.environ["APUS_MEDIUM"], answers.VOLUME_LABEL)
 

@@ -1,19 +1,20 @@
 """The questions of an interactive installation."""
-from . import InstallerError, dialog, hardware
+from . import InstallerError, dialog
 from .disks import Disk
-from .settings import Settings, default_interface, parse_address, parse_dns, parse_gateway, parse_hostname, parse_password
+from .settings import Interface, Settings, default_interface, parse_address, parse_dns, parse_gateway, parse_hostname, parse_password
 
 
 class Questions:
     """Keeps the answers, so that they are the defaults after Go Back."""
 
-    def __init__(self, disks: list[Disk]) -> None:
+    def __init__(self, disks: list[Disk], interfaces: list[Interface]) -> None:
         self.disks = disks
-        self.interfaces = hardware.interfaces()
+        self.interfaces = interfaces
         self.only_interface = default_interface(self.interfaces)
         self.previous: dict[str, str] = {}
 
     def ask(self) -> tuple[Disk, Settings]:
+        """Raises GoBack if the user leaves the first question."""
         steps = [self.ask_disk, self.ask_hostname, self.ask_address, self.ask_gateway, self.ask_dns, self.ask_password, self.confirm]
         if self.only_interface:
             self.interface = self.only_interface
@@ -25,7 +26,9 @@ class Questions:
                 steps[index]()
                 index += 1
             except dialog.GoBack:
-                index = max(0, index - 1)
+                if index == 0:
+                    raise
+                index -= 1
             except _Declined:
                 index = 0
         return self.disk, Settings(self.hostname, self.interface, self.address, self.gateway, self.dns, self.password)
@@ -37,7 +40,8 @@ class Questions:
         usable = [disk for disk in self.disks if not disk.refusal]
         if not usable:
             raise InstallerError(f"The installer found no disk for the system. Add a local disk of at least 16 GB.{note}")
-        self.disk = dialog.choose("System disk:", f"Select the disk for the system. You confirm before it is erased.{note}", usable)
+        text = f"Select the disk for the system. The installer asks before it erases the disk.{note}"
+        self.disk = dialog.choose("System disk:", text, usable, lambda disk: disk.row)
 
     def ask_hostname(self) -> None:
         self.hostname = dialog.ask(

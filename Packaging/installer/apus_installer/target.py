@@ -8,7 +8,7 @@ from pathlib import Path
 
 from . import InstallerError, dialog
 from .disks import ROOT_PARTITION_NAME, Disk
-from .hardware import MEDIUM, run, wait_for_udev
+from .hardware import MEDIUM, refresh_udev, run
 from .settings import Settings
 
 TARGET = Path("/mnt")
@@ -41,7 +41,7 @@ def grub_settings(kernel_command_line: str) -> str:
     if any(word.startswith("console=") for word in words):
         words.insert(0, "console=tty0")
     parameters = re.sub(r'([$`"\\])', r"\\\1", " ".join(words))
-    return f'GRUB_DISTRIBUTOR=Debian\nGRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX {parameters}"\n'
+    return f'GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX {parameters}"\n'
 
 
 def install(disk: Disk, settings: Settings) -> None:
@@ -53,11 +53,11 @@ def install(disk: Disk, settings: Settings) -> None:
     # The layout suits both BIOS and UEFI.
     run("sfdisk", "--lock", "--wipe", "always", "--wipe-partitions", "always", device, stdin=(
         "label: gpt\nsize=1MiB, type=21686148-6449-6E6F-744E-656564454649\nsize=512MiB, type=uefi\ntype=linux\n"))
-    wait_for_udev()
+    refresh_udev()
     run("mkfs.vfat", "-F", "32", efi)
     run("mkfs.ext4", "-q", "-F", "-m", "1", root)
     # Without udev's link for the UUID, GRUB would boot by the device name, which can be a SAN disk at the next boot.
-    run("env", "SYSTEMD_IGNORE_CHROOT=1", "udevadm", "trigger", "--settle", root)
+    refresh_udev()
     run("mount", "-t", "ext4", root, TARGET)
 
     dialog.show_progress(5, "Copying the system")
