@@ -1,9 +1,11 @@
+import CCrypt
 import ClusterAPI
 import ClusterModel
 import Foundation
+import NodeContext
 
 #if canImport(CCrypt)
-    import CCrypt
+import CCrypt
 #endif
 
 /// Hashes the passwords of guest accounts with libcrypt, in the crypt(5) format that cloud-init expects.
