@@ -15,14 +15,14 @@ struct BackupMonthTests {
     private enum Trouble { case nodeDies, serverIsFull, serverHangs }
     private static let troubles: [Int: Trouble] = [8: .nodeDies, 15: .serverIsFull, 22: .serverHangs]
 
-    private let folder = "/tmp/apus-month-\(UUID().uuidString.prefix(8))"
+    private let directory = TemporaryPath("month", in: "/tmp")
+    private var folder: String { directory.path }
     /// Days since 1970 on which the test begins.
     private let today = Int(Date().timeIntervalSince1970) / 86_400
 
     @Test("two plans run for a month, with a node that dies, a server that is full and one that hangs", .timeLimit(.minutes(45)))
     func month() async throws {
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
         try await ClusterStage.run(nodes: 2, hasWitness: true, tools: toolsWithClock()) { stage in
             try await stage.settle()
             try await GuestMachine.prepare(stage)

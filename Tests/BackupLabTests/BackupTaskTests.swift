@@ -10,12 +10,12 @@ import Testing
 /// Goal: a canceled task that reads a repository leaves no space, process, mount or lock behind, and can be repeated.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct BackupTaskTests {
-    private let folder = "/tmp/apus-backup-tasks-\(UUID().uuidString.prefix(8))"
+    private let directory = TemporaryPath("backup-tasks", in: "/tmp")
+    private var folder: String { directory.path }
 
     @Test("canceling a check, verification, restore and recovery", .timeLimit(.minutes(12)))
     func cancellations() async throws {
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
         try await ShellLab.with(in: folder) { shell in
             try await shell.createMachine("web", mebibytes: 128)
             try await shell.run("apus backup add nightly --to nas --no-verify; apus backup run nightly; apus backup key >key")

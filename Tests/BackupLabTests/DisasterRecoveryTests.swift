@@ -10,48 +10,43 @@ import Testing
 /// Goal: backups restore byte for byte although the administrator makes mistakes and the storage is unwell.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
 struct DisasterRecoveryTests {
-    private let folder = "/tmp/apus-recovery-\(UUID().uuidString.prefix(8))"
+    private let directory: TemporaryPath
+    private var folder: String { directory.path }
     /// Twelve hours from now, so that the plans run only on request.
     private let time = "\((Int(Date().timeIntervalSince1970) / 3_600 + 12) % 24):00 --time-zone UTC"
 
-    private func withFolder(_ body: () async throws -> Void) async throws {
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await body()
-    }
+    init() throws { directory = try .directory("recovery", in: "/tmp") }
 
     /// The steps of Docs/disaster-recovery.md.
     @Test("a new cluster recovers from a read-only repository, despite a mistyped key and a power cut", .timeLimit(.minutes(8)))
     func drill() async throws {
-        try await withFolder {
-            let user = UserName(unchecked: "anna")
-            let definitions = try await ShellLab.with(in: folder) { old in
-                try await old.createMachine("db", mebibytes: 16, isThin: true)
-                try await old.createMachine("web", mebibytes: 192)
-                try await old.client.call(
-                    Endpoints.setUser, user, body: UserRequest(role: .administrator, password: Secret("correct horse")))
-                try await old.run("apus vm set db priority=high; apus vm start db")
-                try await old.run("apus backup add nightly --to nas --keep 7d,10y --no-verify --at \(time)")
-                try await old.run("apus backup run nightly; apus backup key >key")
-                return try await old.client.machines().map(\.machine.definition)
-            }
-            try await ShellLab.with(in: folder) { new in
-                try await mountReadOnly(in: new)
-                try await new.refuse("head -c -2 key | apus backup repository add /run/nas --key-file -", with: "uses a different key")
-                try await new.run("apus backup repository add /run/nas --key-file key")
-                try await cutPowerDuringRecovery(in: new)
-                try await mountReadOnly(in: new)
-                let summary = try await new.run("apus backup recover /run/nas", on: 1)
-                #expect(summary.contains("2 of the 2 VMs") && !summary.contains("Restoring db"), "\(summary)")
-                for name in ["db", "web"] { try await new.compare(name, with: name) }
-                #expect(try await new.client.machines().map(\.machine.definition) == definitions)
-                #expect(try await new.client.call(Endpoints.users).map(\.name) == [user])
-                #expect(try await new.run("apus vm show db").contains("high"))
-                let plan = try #require(try await new.client.call(Endpoints.backupPlans).first?.plan)
-                #expect(plan.repository == "/run/nas" && plan.keep == BackupRetention(days: 7, years: 10))
-                try await new.run("apus backup recover /run/nas --start")
-                #expect(try await new.client.machines().map(\.state) == [.running, .stopped])
-            }
+        let user = UserName(unchecked: "anna")
+        let definitions = try await ShellLab.with(in: folder) { old in
+            try await old.createMachine("db", mebibytes: 16, isThin: true)
+            try await old.createMachine("web", mebibytes: 192)
+            try await old.client.call(
+                Endpoints.setUser, user, body: UserRequest(role: .administrator, password: Secret("correct horse")))
+            try await old.run("apus vm set db priority=high; apus vm start db")
+            try await old.run("apus backup add nightly --to nas --keep 7d,10y --no-verify --at \(time)")
+            try await old.run("apus backup run nightly; apus backup key >key")
+            return try await old.client.machines().map(\.machine.definition)
+        }
+        try await ShellLab.with(in: folder) { new in
+            try await mountReadOnly(in: new)
+            try await new.refuse("head -c -2 key | apus backup repository add /run/nas --key-file -", with: "uses a different key")
+            try await new.run("apus backup repository add /run/nas --key-file key")
+            try await cutPowerDuringRecovery(in: new)
+            try await mountReadOnly(in: new)
+            let summary = try await new.run("apus backup recover /run/nas", on: 1)
+            #expect(summary.contains("2 of the 2 VMs") && !summary.contains("Restoring db"), "\(summary)")
+            for name in ["db", "web"] { try await new.compare(name, with: name) }
+            #expect(try await new.client.machines().map(\.machine.definition) == definitions)
+            #expect(try await new.client.call(Endpoints.users).map(\.name) == [user])
+            #expect(try await new.run("apus vm show db").contains("high"))
+            let plan = try #require(try await new.client.call(Endpoints.backupPlans).first?.plan)
+            #expect(plan.repository == "/run/nas" && plan.keep == BackupRetention(days: 7, years: 10))
+            try await new.run("apus backup recover /run/nas --start")
+            #expect(try await new.client.machines().map(\.state) == [.running, .stopped])
         }
     }
 
@@ -77,20 +72,18 @@ struct DisasterRecoveryTests {
 
     @Test("mistakes and damage lose no backup and restore no wrong disk", .timeLimit(.minutes(8)))
     func mistakes() async throws {
-        try await withFolder {
-            try await ShellLab.with(in: folder) { shell in
-                try await shell.createMachine("db", mebibytes: 40)
-                try await shell.createMachine("db-new", mebibytes: 4)
-                let added = try await shell.run("apus backup add nightly --to nas --keep 7d,10y --no-verify --at \(time)")
-                #expect(added.contains("local file system of n1, n2"), "\(added)")
-                try await shell.run("apus backup run nightly")
-                try await unmountedShare(shell)
-                try await damagedPack(shell)
-                try await planChanges(shell)
-                try await swappedNames(shell)
-                try await backupOfDrill(shell)
-                try await restoreOverOldData(shell)
-            }
+        try await ShellLab.with(in: folder) { shell in
+            try await shell.createMachine("db", mebibytes: 40)
+            try await shell.createMachine("db-new", mebibytes: 4)
+            let added = try await shell.run("apus backup add nightly --to nas --keep 7d,10y --no-verify --at \(time)")
+            #expect(added.contains("local file system of n1, n2"), "\(added)")
+            try await shell.run("apus backup run nightly")
+            try await unmountedShare(shell)
+            try await damagedPack(shell)
+            try await planChanges(shell)
+            try await swappedNames(shell)
+            try await backupOfDrill(shell)
+            try await restoreOverOldData(shell)
         }
     }
 

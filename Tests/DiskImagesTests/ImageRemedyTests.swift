@@ -8,11 +8,10 @@ import Testing
 @Suite(.timeLimit(.minutes(3))) struct ImageRemedyTests {
     /// A directory whose name needs quoting for the shell and for QEMU's options.
     private final class Directory {
-        let root = FileManager.default.temporaryDirectory.path + "/apus-remedy-\(UUID())"
-        var path: String { root + "/Anna's disks, old" }
+        let root = TemporaryPath("remedy")
+        var path: String { root.path + "/Anna's disks, old" }
 
         init() throws { try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true) }
-        deinit { try? FileManager.default.removeItem(atPath: root) }
 
         @discardableResult
         func run(_ script: String, in directory: String? = nil) async throws -> String {
@@ -31,7 +30,7 @@ import Testing
 
         func problem(_ name: String) async throws -> String {
             let path = path + "/" + name
-            let problem = await #expect(throws: ImageProblem.self) { _ = try await DiskImage.open(path, unpackingIn: root) }
+            let problem = await #expect(throws: ImageProblem.self) { _ = try await DiskImage.open(path, unpackingIn: root.path) }
             return try #require(problem).description
         }
 
@@ -97,12 +96,12 @@ import Testing
         try await directory.prepare(preparation)
         let before = try await directory.files()
         let message = try await directory.problem("image")
-        try await directory.run(String(try #require(message.firstMatch(of: /`(.*)`/), "\(message)").1), in: directory.root)
+        try await directory.run(String(try #require(message.firstMatch(of: /`(.*)`/), "\(message)").1), in: directory.root.path)
         let after = try await directory.files()
         let created = after.subtracting(before)
         try #require(before.isSubset(of: after) && created.count == 1, "\(message): \(created)")
         let name = try #require(created.first?.split(separator: " ", maxSplits: 2).last)
-        let image = try await DiskImage.open(directory.path + "/" + name, unpackingIn: directory.root)
+        let image = try await DiskImage.open(directory.path + "/" + name, unpackingIn: directory.root.path)
         let disk = MemoryDisk(byteCount: 1 << 20)
         try await image.write(to: disk)
         #expect(Data(disk.bytes) == FileManager.default.contents(atPath: directory.path + "/expected.raw"), "\(message)")

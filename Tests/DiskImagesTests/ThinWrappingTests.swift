@@ -1,6 +1,7 @@
 import DiskImages
 import Foundation
 import Processes
+import TestSupport
 import Testing
 
 /// Goal: QEMU accepts the metadata that turns a raw disk into an image, and finds each byte where it was.
@@ -45,7 +46,7 @@ import Testing
     }
 
     private func run(_ arguments: String...) async throws {
-        let result = try await Program(arguments, timeout: .seconds(600), termination: .immediate).run()
+        let result = try await runProgram(arguments)
         try #require(result.isSuccess, "\(arguments): \(result.output) \(result.errors)")
     }
 

@@ -14,8 +14,7 @@ struct FenceAgentTests {
     private func with(_ script: String, _ body: (FenceAgent, String) async throws -> Void) async throws {
         let folder = try TemporaryPath.directory("fence")
         let path = folder.path + "/fence_test"
-        try "#!/bin/sh\ncd \(folder)\ncat >input\n\(script)\n".write(toFile: path, atomically: false, encoding: .utf8)
-        try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: path)
+        try writeScript("#!/bin/sh\ncd \(folder)\ncat >input\n\(script)\n", to: path)
         try await body(FenceAgent("fence_test", folder: folder.path), folder.path)
     }
 

@@ -101,12 +101,9 @@ struct LabTests {
         .timeLimit(.minutes(2)),
         arguments: [10, 30, 60, 100, 150, 200, 300, 400, 600, 900])
     func killedBuilder(milliseconds: Int) async throws {
-        let process = Process()
-        process.executableURL = URL(filePath: try LabTools.find().apusd).deletingLastPathComponent().appending(path: "apus")
-        process.arguments = ["lab", "up", "--prefix", "ltk", "--nodes", "4", "--bare"]
-        process.standardOutput = FileHandle.nullDevice
-        process.standardError = FileHandle.nullDevice
-        try process.run()
+        let program = URL(filePath: try LabTools.find().apusd).deletingLastPathComponent().appending(path: "apus").path
+        let arguments = [program, "lab", "up", "--prefix", "ltk", "--nodes", "4", "--bare"]
+        let process = try startProgram(arguments, output: FileHandle.nullDevice, errors: FileHandle.nullDevice)
         try await Task.sleep(for: .milliseconds(milliseconds))
         kill(process.processIdentifier, SIGKILL)
         process.waitUntilExit()

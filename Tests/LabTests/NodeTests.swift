@@ -31,11 +31,10 @@ struct NodeTests {
     @Test("`apus lab exec` starts a program with no blocked signals", .timeLimit(.minutes(1)))
     func signalMask() async throws {
         try await withLab(try LabDescription(prefix: "nts", nodeCount: 1)) { lab in
-            let (process, output) = (Process(), Pipe())
-            process.executableURL = URL(filePath: lab.tools.client).deletingLastPathComponent().appending(path: "apus")
-            process.arguments = ["lab", "exec", "--prefix", "nts", "n1", "--", "grep", "SigBlk", "/proc/self/status"]
-            process.standardOutput = output
-            try process.run()
+            let output = Pipe()
+            let program = URL(filePath: lab.tools.client).deletingLastPathComponent().appending(path: "apus").path
+            let arguments = [program, "lab", "exec", "--prefix", "nts", "n1", "--", "grep", "SigBlk", "/proc/self/status"]
+            let process = try startProgram(arguments, output: output)
             let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
             process.waitUntilExit()
             #expect(text == "SigBlk:\t0000000000000000\n")

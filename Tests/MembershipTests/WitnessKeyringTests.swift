@@ -3,6 +3,7 @@ import ClusterRules
 import Corosync
 import Foundation
 import SharedDisks
+import TestSupport
 import Testing
 
 @testable import Membership
@@ -11,15 +12,14 @@ import Testing
 /// Method: keyrings of nodes, over one share.
 @Suite("The key of the witness", .timeLimit(.minutes(1)))
 struct WitnessKeyringTests {
-    private let folder = NSTemporaryDirectory() + "apus-keyring-\(UUID().uuidString)"
+    private let folder = TemporaryPath("keyring")
     private let cluster = UUID()
     private let first = CorosyncFiles.newKey()
     private let second = Secret(Data(CorosyncFiles.newKey()).base64EncodedString())
 
     private func with(_ body: (FileShareWitness) async throws -> Void) async throws {
-        try FileManager.default.createDirectory(atPath: folder + "/share", withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(atPath: folder) }
-        try await body(try await FileShareWitness.initialize(folder + "/share", cluster: cluster, clusterName: "lab"))
+        try FileManager.default.createDirectory(atPath: folder.path + "/share", withIntermediateDirectories: true)
+        try await body(try await FileShareWitness.initialize(folder.path + "/share", cluster: cluster, clusterName: "lab"))
     }
 
     /// Of a node's service, which may be started anew.

@@ -89,21 +89,17 @@ struct MemoryStreamTests {
 
 /// A QEMU whose machine does not run, with its monitor on standard input and output.
 final class PausedQEMU {
-    private let process = Process()
+    private let process: Process
     private let input = Pipe()
     private let output = Pipe()
     private var received = Data()
 
     init(folder: String, isServer: Bool) throws {
-        process.executableURL = URL(fileURLWithPath: "/usr/bin/qemu-system-x86_64")
         let credentials = "tls-creds-x509,id=tls0,dir=\(folder)/qemu,endpoint=\(isServer ? "server" : "client"),verify-peer=on"
-        process.arguments =
+        let arguments =
             ["-machine", "q35", "-accel", "tcg", "-m", "64", "-nodefaults", "-display", "none", "-S", "-qmp", "stdio", "-object"]
             + ["\(credentials),priority=\(NodeIdentity.streamPriority)"] + (isServer ? ["-incoming", "defer"] : [])
-        process.standardInput = input
-        process.standardOutput = output
-        process.standardError = FileHandle.nullDevice
-        try process.run()
+        process = try startProgram(["/usr/bin/qemu-system-x86_64"] + arguments, input: input, output: output, errors: FileHandle.nullDevice)
         // The greeting, then out of negotiation.
         do {
             _ = try line(within: 15)

@@ -33,15 +33,12 @@ enum CommandRun {
     ) async -> (status: Int32, output: String, errors: String) {
         // A thread of its own: waiting for a process on those that run tasks would stop the server that it talks to.
         await onOwnThread("command") {
-            let process = Process()
-            process.executableURL = URL(fileURLWithPath: program)
-            process.arguments = arguments
-            process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
+            let environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
             let (output, errors, stdin) = (Pipe(), Pipe(), Pipe())
-            process.standardOutput = output
-            process.standardError = errors
-            process.standardInput = stdin
-            do { try process.run() } catch { return (-1, "", "\(program): \(error)") }
+            let process: Process
+            do {
+                process = try startProgram([program] + arguments, environment: environment, input: stdin, output: output, errors: errors)
+            } catch { return (-1, "", "\(program): \(error)") }
             // A program that does not end fails its test, and holds nothing up.
             let (last, id) = (DispatchSource.makeTimerSource(), process.processIdentifier)
             last.schedule(deadline: .now() + 90)

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 
 /// Goal: a copy over SSH is whole and of one state of the disk, whatever happens to the connection and to the machine meanwhile.
@@ -68,8 +69,7 @@ struct ImportOverSSHTests {
         }
 
         func write(_ name: String, _ text: String) throws {
-            try Data(text.utf8).write(to: URL(fileURLWithPath: folder + "/" + name))
-            try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: folder + "/" + name)
+            try writeScript(text, to: folder + "/" + name)
         }
 
         /// - Parameter script: What happens whenever a piece is asked for, `$3` being the command.

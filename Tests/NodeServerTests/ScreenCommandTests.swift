@@ -18,8 +18,7 @@ struct ScreenCommandTests {
             head -c 5 <&3 >>\(folder)/heard
             [ ! -e \(folder)/stay ] || cat <&3
             """
-        try Data(script.utf8).write(to: URL(fileURLWithPath: folder + "/vncviewer"))
-        try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: folder + "/vncviewer")
+        try writeScript(script, to: folder + "/vncviewer")
     }
 
     private static func heard(in folder: String) -> String { (try? String(contentsOfFile: folder + "/heard", encoding: .utf8)) ?? "" }

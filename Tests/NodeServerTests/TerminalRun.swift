@@ -32,17 +32,15 @@ enum TerminalRun {
         var size = winsize(ws_row: 24, ws_col: columns, ws_xpixel: 0, ws_ypixel: 0)
         _ = ioctl(terminal, UInt(TIOCSWINSZ), &size)
         let side = open("/dev/pts/\(number)", O_RDWR | O_NOCTTY | O_CLOEXEC)
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: buildDirectory + "/apus")
-        process.arguments = arguments
-        process.environment = ProcessInfo.processInfo.environment.merging(
-            ["APUS_SOCKET": socket, "TERM": "xterm", "DISPLAY": "", "WAYLAND_DISPLAY": ""]
-        ) { $1 }
+        let variables = ["APUS_SOCKET": socket, "TERM": "xterm", "DISPLAY": "", "WAYLAND_DISPLAY": ""]
         let handle = FileHandle(fileDescriptor: side, closeOnDealloc: false)
-        process.standardInput = handle
-        process.standardOutput = redirected.contains(STDOUT_FILENO) ? FileHandle.nullDevice : handle
-        process.standardError = redirected.contains(STDERR_FILENO) ? FileHandle.nullDevice : handle
-        do { try process.run() } catch {
+        let process: Process
+        do {
+            process = try startProgram(
+                [buildDirectory + "/apus"] + arguments, environment: ProcessInfo.processInfo.environment.merging(variables) { $1 },
+                input: handle, output: redirected.contains(STDOUT_FILENO) ? FileHandle.nullDevice : handle,
+                errors: redirected.contains(STDERR_FILENO) ? FileHandle.nullDevice : handle)
+        } catch {
             close(side)
             return (-1, "\(error)", 0)
         }

@@ -4,6 +4,7 @@ import ClusterRules
 import Foundation
 import Membership
 import NodeIdentity
+import TestSupport
 import Testing
 
 @testable import NodeContext
@@ -11,7 +12,8 @@ import Testing
 /// Goal: the authority's signature lets nobody in whom the configuration does not name.
 @Suite("Who is let in with a certificate")
 struct AdmissionTests {
-    private let folder = NSTemporaryDirectory() + "apus-admission-\(UUID().uuidString)"
+    private let temporary = TemporaryPath("admission")
+    private var folder: String { temporary.path }
     private let now = Date()
 
     private func holder(_ certificate: CertificateWithKey) throws -> Holder {
@@ -34,7 +36,6 @@ struct AdmissionTests {
 
     @Test("An evicted node makes itself papers with the authority's keys, under its own name, a member's and an administrator's: refused")
     func forged() throws {
-        defer { try? FileManager.default.removeItem(atPath: folder) }
         let authority = try CertificateAuthority.create(cluster: "lab", now: now)
         let member = try authority.issueNodeCertificate(node: "n1", addresses: [], now: now)
         try member.write(to: folder)
@@ -55,7 +56,6 @@ struct AdmissionTests {
 
     @Test("A node that was away believes in the newest authority that it knows, and in no older one")
     func away() throws {
-        defer { try? FileManager.default.removeItem(atPath: folder) }
         let old = try CertificateAuthority.create(cluster: "lab", now: now)
         let new = try old.successor(now: now)
         // Somebody still has a certificate of the old one, so this node trusts both.

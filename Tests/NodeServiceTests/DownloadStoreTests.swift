@@ -9,12 +9,12 @@ import Testing
 
 @Suite("Downloads of restored files", .timeLimit(.minutes(2)))
 struct DownloadStoreTests {
-    private let directory = FileManager.default.temporaryDirectory.path + "/apus-downloads-\(UUID())"
+    private let temporary = TemporaryPath("downloads")
+    private var directory: String { temporary.path }
     private let web = VMName(unchecked: "web")
 
     @Test("Only a single regular file is not archived, and downloads expire", arguments: [0, 1, 2_000])
     func packing(fileCount: Int) async throws {
-        defer { try? FileManager.default.removeItem(atPath: directory) }
         let store = DownloadStore(directory: directory, lifetime: .zero, minimumFreeBytes: 0, logger: Logger(label: "test"))
         let download = try await store.prepare(for: web) { path in
             try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: false)
@@ -36,7 +36,6 @@ struct DownloadStoreTests {
 
     @Test("A lack of space cancels the restore and removes its files")
     func fullDisk() async throws {
-        defer { try? FileManager.default.removeItem(atPath: directory) }
         let store = DownloadStore(directory: directory, minimumFreeBytes: .max, logger: Logger(label: "test"))
         await #expect(throws: APIError.self) { try await store.prepare(for: web) { _ in try await Task.sleep(for: .seconds(600)) } }
         #expect(try FileManager.default.contentsOfDirectory(atPath: directory).isEmpty)

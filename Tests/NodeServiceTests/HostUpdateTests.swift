@@ -16,17 +16,11 @@ struct HostUpdateTests {
         let folder = TemporaryPath("test")
         try FileManager.default.createDirectory(atPath: folder.path + "/bin", withIntermediateDirectories: true)
         for (name, text) in [("apt-get", "echo \"$*\" >>$FOLDER/calls\n" + apt), ("sleep", "exit 0"), ("dpkg", "exit 0")] {
-            let path = folder.path + "/bin/" + name
-            try Data("#!/bin/sh\n\(text)\n".utf8).write(to: URL(filePath: path))
-            try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: path)
+            try writeScript("#!/bin/sh\n\(text)\n", to: folder.path + "/bin/" + name)
         }
-        let process = Process()
-        process.executableURL = URL(filePath: "/bin/sh")
         try Data("7\n\(action)\n\n\n".utf8).write(to: URL(filePath: folder.path + "/order"))
-        process.arguments = [Self.script, folder.path]
-        process.environment = ["PATH": folder.path + "/bin:/usr/bin:/bin", "FOLDER": folder.path]
-        try process.run()
-        process.waitUntilExit()
+        let environment = ["PATH": folder.path + "/bin:/usr/bin:/bin", "FOLDER": folder.path]
+        try startProgram(["/bin/sh", Self.script, folder.path], environment: environment).waitUntilExit()
         #expect(!FileManager.default.fileExists(atPath: folder.path + "/order"), "it would be carried out again at the next boot")
         return (
             try String(contentsOfFile: folder.path + "/phase", encoding: .utf8),

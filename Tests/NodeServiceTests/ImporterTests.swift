@@ -5,23 +5,22 @@ import Logging
 import MachineRules
 import Processes
 import SeededRandom
+import TestSupport
 import Testing
 
 @testable import VMImporter
 
 @Suite("Plans, records and SSH keys of imports")
 final class ImporterTests: Sendable {
-    private let directory = NSTemporaryDirectory() + "apus-importer-" + UUID().uuidString
+    private let directory = TemporaryPath("importer")
     private let store: ImportStore
     private let planner: ImportPlanner
 
     init() throws {
         let node = NodeName(unchecked: "n1")
-        store = try ImportStore(stateDirectory: directory)
+        store = try ImportStore(stateDirectory: directory.path)
         planner = ImportPlanner(access: SourceAccess(directory: store.directory, node: node), node: node)
     }
-
-    deinit { try? FileManager.default.removeItem(atPath: directory) }
 
     private func request() throws -> ImportRequest {
         let domain = """
@@ -30,8 +29,8 @@ final class ImporterTests: Sendable {
             <interface type='bridge'><source bridge='lan'/></interface><interface type='bridge'><source bridge='dmz'/></interface>
             </devices></domain>
             """
-        try Data(domain.utf8).write(to: URL(filePath: directory + "/web.xml"))
-        return ImportRequest(source: directory + "/web.xml")
+        try Data(domain.utf8).write(to: URL(filePath: directory.path + "/web.xml"))
+        return ImportRequest(source: directory.path + "/web.xml")
     }
 
     @Test("A plan maps its own networks, and reports a missing disk")

@@ -28,10 +28,8 @@ struct IdentityProviderTests {
         offering offered: [String] = [], scopes: [String]? = nil, claims: [String: Any] = [:], userInfo: [String: Any] = ["sub": "7"]
     ) async throws -> (address: String, identity: ProvenIdentity) {
         let directory = try TemporaryPath.directory("oidc")
-        let (process, output) = (Process(), Pipe())
-        (process.executableURL, process.arguments) = (URL(filePath: "/usr/bin/python3"), ["-c", Self.server])
-        (process.currentDirectoryURL, process.standardOutput) = (URL(filePath: directory.path), output)
-        try process.run()
+        let output = Pipe()
+        let process = try startProgram(["/usr/bin/python3", "-c", Self.server], directory: directory.path, output: output)
         defer { kill(process.processIdentifier, SIGKILL) }
         let issuer = "http://127.0.0.1:" + String(decoding: output.fileHandleForReading.availableData, as: UTF8.self)
         let (attempt, key) = (SignOnAttempt(), P256.Signing.PrivateKey())

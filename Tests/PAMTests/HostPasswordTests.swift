@@ -10,8 +10,7 @@ struct HostPasswordTests {
         let folder = try TemporaryPath.directory("pam")
         let program = folder.path + "/check"
         // pam_exec(8) hands over the password with a zero at its end.
-        try Data("#!/bin/sh\n[ \"$PAM_USER:$(tr -d '\\0')\" = 'anna:correct horse' ]\n".utf8).write(to: URL(filePath: program))
-        try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: program)
+        try writeScript("#!/bin/sh\n[ \"$PAM_USER:$(tr -d '\\0')\" = 'anna:correct horse' ]\n", to: program)
         // By itself pam_exec calls a refusal an error of the system.
         let rules = """
             auth [success=1 default=ignore] pam_exec.so quiet expose_authtok \(program)

@@ -8,10 +8,7 @@ import Testing
 struct ProcessActivityTests {
     @Test("A deadline is renewed for a busy process, up to its limit, and not for an idle one", arguments: [true, false])
     func renewal(isBusy: Bool) async throws {
-        let process = Foundation.Process()
-        process.executableURL = URL(filePath: "/bin/sh")
-        process.arguments = ["-c", "while :; do :; done"]
-        try process.run()
+        let process = try startProgram(["/bin/sh", "-c", "while :; do :; done"])
         defer { kill(process.processIdentifier, SIGKILL) }
         if !isBusy { try #require(kill(process.processIdentifier, SIGSTOP) == 0) }
         var deadline = ProgressDeadline(for: process.processIdentifier, timeout: .milliseconds(500), periods: 3)

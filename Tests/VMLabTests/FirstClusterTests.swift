@@ -75,8 +75,6 @@ struct FirstClusterTests {
     private static func run(_ command: String, at place: String, in folder: URL) throws -> String {
         let tools = try LabTools.find()
         let programs = (tools.apusd as NSString).deletingLastPathComponent
-        let process = Process()
-        process.executableURL = URL(filePath: "/usr/bin/env")
         let path = ProcessInfo.processInfo.environment["PATH"] ?? ""
         // Neither the working directory nor the build directory has to be inside the checkout, so the programs cannot search for Lab/.
         var words = ["PATH=\(programs):\(path)", "APUS_LAB=\(tools.scripts)", "timeout", "--kill-after=10", "120"]
@@ -90,11 +88,8 @@ struct FirstClusterTests {
             words += ["apus", "lab", "exec", "--prefix", labPrefix.own, place, "--", "bash", "-c", patient]
         }
         let output = Pipe()
-        process.arguments = words
-        process.currentDirectoryURL = folder
-        process.standardInput = FileHandle.nullDevice
-        (process.standardOutput, process.standardError) = (output, output)
-        try process.run()
+        let process = try startProgram(
+            ["/usr/bin/env"] + words, directory: folder.path, input: FileHandle.nullDevice, output: output, errors: output)
         let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
         process.waitUntilExit()
         if process.terminationStatus != 0 { throw Unexpected("\(place)# \(command) ended with \(process.terminationStatus):\n\(text)") }

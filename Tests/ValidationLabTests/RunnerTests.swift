@@ -53,14 +53,9 @@ extension ValidationLab {
             let before = try (stage.openSockets(of: n1), stage.openSockets(of: n2))
             let token = try await stage.client(of: n2).call(Endpoints.makeToken, body: TokenRequest()).token
             let folder = (stage.lab.tools.apusd as NSString).deletingLastPathComponent
-            let process = Process()
             let (output, errors) = (Pipe(), Pipe())
-            process.executableURL = URL(fileURLWithPath: folder + "/apus")
-            process.arguments = [
-                "validate", "--yes", "--socket", try stage.node(n1).apiSocket, "--token", token, "--tests", "network",
-            ]
-            (process.standardOutput, process.standardError) = (output, errors)
-            try process.run()
+            let arguments = ["validate", "--yes", "--socket", try stage.node(n1).apiSocket, "--token", token, "--tests", "network"]
+            let process = try startProgram([folder + "/apus"] + arguments, output: output, errors: errors)
             // While n2 watches for a moved address it holds something that must be taken back.
             let isHolding = try await eventually(within: 60, every: 5) {
                 try !process.isRunning || !stage.openSockets(of: n2).isSubset(of: before.1)

@@ -1,5 +1,6 @@
 import ClusterModel
 import Foundation
+import TestSupport
 import Testing
 import Validation
 
@@ -9,9 +10,8 @@ import Validation
 struct ReportFolderTests {
     /// A folder that is gone after the test.
     final class Place {
-        let path = NSTemporaryDirectory() + "apus-reports-\(UUID().uuidString)"
-        var folder: ReportFolder { ReportFolder(path + "/reports") }
-        deinit { try? FileManager.default.removeItem(atPath: path) }
+        let root = TemporaryPath("reports")
+        var folder: ReportFolder { ReportFolder(root.path + "/reports") }
     }
 
     @Test("A report is kept in three forms, listed newest first, and found by everything it is called")
@@ -68,8 +68,8 @@ struct ReportFolderTests {
     @Test("A folder that cannot be made is said")
     func noFolder() throws {
         let place = Place()
-        try FileManager.default.createDirectory(atPath: place.path, withIntermediateDirectories: true)
-        try "".write(toFile: place.path + "/reports", atomically: true, encoding: .utf8)
+        try FileManager.default.createDirectory(atPath: place.root.path, withIntermediateDirectories: true)
+        try "".write(toFile: place.root.path + "/reports", atomically: true, encoding: .utf8)
         #expect(throws: ReportFolderError.self) { try place.folder.save(SampleRun.make(nodes: 2, faulty: false)) }
     }
 

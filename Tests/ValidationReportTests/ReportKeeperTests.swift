@@ -65,7 +65,7 @@ private final class Neighbourhood: Sendable {
     private let complaints = Mutex<[String]>([])
     private let lies = Mutex<[UUID: ValidationRun]>([:])
     private let asked = Mutex(0)
-    let path = NSTemporaryDirectory() + "apus-keepers-\(UUID().uuidString)"
+    let root = TemporaryPath("keepers")
     let nodes: [NodeName]
     static let prod = ClusterName(unchecked: "prod")
 
@@ -73,7 +73,6 @@ private final class Neighbourhood: Sendable {
         nodes = (1...count).map { NodeName(unchecked: "node\($0)") }
         for node in nodes { keepers.withLock { $0[node] = make(node, retention) } }
     }
-    deinit { try? FileManager.default.removeItem(atPath: path) }
 
     private func make(_ node: NodeName, _ retention: ReportRetention) -> ReportKeeper {
         let members = Set(nodes)
@@ -89,7 +88,7 @@ private final class Neighbourhood: Sendable {
             },
             notify: { [weak self] other in try await self?.reach(other).fetch(from: node) })
         return ReportKeeper(
-            ReportFolder("\(path)/\(node)"), node: node, retention: retention, neighbours: neighbours
+            ReportFolder("\(root)/\(node)"), node: node, retention: retention, neighbours: neighbours
         ) { [weak self] sentence in self?.complaints.withLock { $0.append(sentence) } }
     }
 

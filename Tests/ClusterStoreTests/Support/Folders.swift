@@ -84,13 +84,10 @@ enum Writer {
     static func run(_ command: [String], killAfter: Duration? = nil, scratch: String) async throws -> Outcome {
         let (output, errors) = (scratch + "/output", scratch + "/errors")
         for path in [output, errors] { _ = FileManager.default.createFile(atPath: path, contents: nil) }
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        process.arguments = command
         // Files, not pipes: what was written before the kill stays, and nobody waits for a reader.
-        process.standardOutput = try FileHandle(forWritingTo: URL(fileURLWithPath: output))
-        process.standardError = try FileHandle(forWritingTo: URL(fileURLWithPath: errors))
-        try process.run()
+        let process = try startProgram(
+            ["/usr/bin/env"] + command, output: FileHandle(forWritingTo: URL(fileURLWithPath: output)),
+            errors: FileHandle(forWritingTo: URL(fileURLWithPath: errors)))
         await poll(within: killAfter ?? .seconds(60), every: .milliseconds(killAfter == nil ? 10 : 1)) { !process.isRunning }
         kill(process.processIdentifier, SIGKILL)
         process.waitUntilExit()

@@ -51,11 +51,7 @@ final class MemoryQEMU: Sendable {
 
     init(machine: UUID, in folder: MachineFolder) async throws {
         try FileManager.default.createDirectory(atPath: folder.path, withIntermediateDirectories: true)
-        let shell = Process()
-        shell.executableURL = URL(filePath: "/bin/sh")
-        shell.arguments = ["-c", "read line", "qemu", "-uuid", machine.uuidString]
-        shell.standardInput = input
-        try shell.run()
+        let shell = try startProgram(["/bin/sh", "-c", "read line", "qemu", "-uuid", machine.uuidString], input: input)
         guard let identity = ProcessIdentity.current(shell.processIdentifier) else { throw Failure(reason: "The shell has exited.") }
         try "\(identity.processID) \(identity.startTicks)\n".write(toFile: folder.processRecord, atomically: true, encoding: .utf8)
         // The arguments of a new process appear in /proc a moment after it has started.

@@ -1,19 +1,19 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import Corosync
 
 /// Every test in a folder of its own.
-struct FilesTests: ~Copyable {
-    private let folder: String
+struct FilesTests {
+    private let directory: TemporaryPath
+    private var folder: String { directory.path }
     private let files: CorosyncFiles
 
     init() throws {
-        folder = NSTemporaryDirectory() + "corosync-files-" + UUID().uuidString
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        files = CorosyncFiles(folder: folder)
+        directory = try .directory("corosync-files")
+        files = CorosyncFiles(folder: directory.path)
     }
-    deinit { try? FileManager.default.removeItem(atPath: folder) }
 
     private func put(_ text: String) throws { try text.write(toFile: files.configurationPath, atomically: false, encoding: .utf8) }
     private func names() throws -> [String] { try FileManager.default.contentsOfDirectory(atPath: folder).sorted() }

@@ -72,8 +72,7 @@ extension RealCorosync {
                     [ ! -e \(node.folder)/broken ] || { echo "Unit corosync.service is masked." >&2; exit 1; }
                     case $1 in start) exec corosync;; stop) kill -TERM "$(cat /run/corosync.pid)";; esac
                     """
-                try script.write(toFile: programs + "/systemctl", atomically: false, encoding: .utf8)
-                try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: programs + "/systemctl")
+                try writeScript(script, to: programs + "/systemctl")
                 let probe = try cluster.probe(1, programs: programs)
                 #expect(try await probe.ask("start systemd", within: .seconds(25)).state?.hasPrefix("running") == true)
                 try await probe.ask("stop systemd", within: .seconds(25))

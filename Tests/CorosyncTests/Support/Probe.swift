@@ -15,21 +15,15 @@ final class Probe: Sendable {
     private let state = Mutex(State())
 
     init(_ words: [String]) throws {
-        let process = Process()
-        self.process = process
-        process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        process.arguments = words + [try Self.program()]
         let input = Pipe()
         let output = Pipe()
-        process.standardInput = input
-        process.standardOutput = output
+        process = try startProgram(["/usr/bin/env"] + words + [Self.program()], input: input, output: output)
         self.input = input.fileHandleForWriting
         self.output = output.fileHandleForReading
         self.output.readabilityHandler = { [weak self] file in
             let data = file.availableData
             if data.isEmpty { file.readabilityHandler = nil } else { self?.take(data) }
         }
-        try process.run()
     }
     deinit { end() }
 

@@ -74,13 +74,8 @@ final class TestNode: Sendable {
     }
 
     private static func launch(_ words: [String], record: String) throws -> Process {
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        process.arguments = words
-        process.standardInput = FileHandle.nullDevice
-        process.standardOutput = FileHandle.nullDevice
-        process.standardError = FileHandle.nullDevice
-        try process.run()
+        let null = FileHandle.nullDevice
+        let process = try startProgram(["/usr/bin/env"] + words, input: null, output: null, errors: null)
         // Each of the words up to the last executes the next one in its own place, so the number is the program's.
         try "\(process.processIdentifier)".write(toFile: record, atomically: false, encoding: .utf8)
         return process

@@ -4,23 +4,20 @@ import Synchronization
 
 /// A command on a terminal of its own (script(1)), with somebody who reads and types.
 final class TypedCommand: Sendable {
-    private let process = Process()
+    private let process: Process
     private let keyboard = Pipe()
     private let screen = Pipe()
     private let screenText = ScreenText()
 
     /// - Parameter line: For the shell.
     init(_ line: String) throws {
-        process.executableURL = URL(fileURLWithPath: "/usr/bin/script")
-        process.arguments = ["--quiet", "--return", "--flush", "--command", line, "/dev/null"]
-        process.standardInput = keyboard
-        process.standardOutput = screen
         screen.fileHandleForReading.readabilityHandler = { [screenText] handle in
             let bytes = handle.availableData
             if bytes.isEmpty { handle.readabilityHandler = nil }
             screenText.add(bytes)
         }
-        try process.run()
+        let arguments = ["/usr/bin/script", "--quiet", "--return", "--flush", "--command", line, "/dev/null"]
+        process = try startProgram(arguments, input: keyboard, output: screen)
     }
 
     deinit { if process.isRunning { process.terminate() } }

@@ -3,17 +3,17 @@ import ClusterModel
 import Foundation
 import Logging
 import SeededRandom
+import TestSupport
 import Testing
 
 @testable import NodeMonitoring
 
 @Suite("Task history") final class TaskLogTests {
-    private let directory = FileManager.default.temporaryDirectory.path + "/tasks-\(UUID())"
+    private let directory: TemporaryPath
     private let node = NodeName(unchecked: "n1")
-    private var path: String { directory + "/tasks.json" }
+    private var path: String { directory.path + "/tasks.json" }
 
-    init() throws { try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true) }
-    deinit { try? FileManager.default.removeItem(atPath: directory) }
+    init() throws { directory = try .directory("tasks") }
 
     private func open() -> TaskLog { TaskLog(path: path, node: node, logger: Logger(label: "test")) }
     private func time(_ second: Int) -> Date { Date(timeIntervalSince1970: 1_800_000_000 + Double(second)) }
@@ -64,9 +64,9 @@ import Testing
     @Test("a failed write is repeated")
     func failedWrite() async throws {
         let (log, done) = (open(), task(at: 0, .done))
-        try FileManager.default.removeItem(atPath: directory)
+        try FileManager.default.removeItem(atPath: directory.path)
         await log.record([done], at: time(1))
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        try FileManager.default.createDirectory(atPath: directory.path, withIntermediateDirectories: true)
         await log.record([], at: time(2))
         #expect(open().tasks == [done])
     }

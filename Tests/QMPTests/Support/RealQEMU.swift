@@ -16,13 +16,10 @@ enum RealQEMU {
     /// Starts QEMU, connects, runs `body`, and ends this QEMU by its process id, whatever happened.
     static func run<T>(_ arguments: [String], _ body: (Running) async throws -> T) async throws -> T {
         let path = "/tmp/apus-qmp-real-\(getpid())-\(UInt32.random(in: .min ... .max)).sock"
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: program)
-        process.arguments = ["-display", "none", "-nodefaults", "-no-user-config", "-qmp", "unix:\(path),server=on,wait=off"] + arguments
-        process.standardInput = FileHandle.nullDevice
+        let command =
+            [program, "-display", "none", "-nodefaults", "-no-user-config", "-qmp", "unix:\(path),server=on,wait=off"] + arguments
         let (ended, ending) = AsyncStream.makeStream(of: Void.self)
-        process.terminationHandler = { _ in ending.finish() }
-        try process.run()
+        let process = try startProgram(command, input: FileHandle.nullDevice) { _ in ending.finish() }
         let processID = process.processIdentifier
         return try await withCleanup {
             let client = try await QMPClient.connect(to: path, within: .seconds(20), logger: quiet)

@@ -143,10 +143,8 @@ final class TestSAN: Sendable {
     }
 
     private func startDaemon() throws {
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
         // Everything after --iscsi is one list that begins with the portal.
-        process.arguments = [
+        let arguments = [
             "ip", "netns", "exec", namespace, "tgtd", "-f", "-C", "\(control)", "--iscsi",
             "portal=\(portal),nop_interval=\(pingSeconds),nop_count=3",
         ]
@@ -154,9 +152,7 @@ final class TestSAN: Sendable {
             throw Failure(description: "cannot write in \(directory)")
         }
         let log = FileHandle(forWritingAtPath: directory + "/tgtd.log")
-        process.standardOutput = log
-        process.standardError = log
-        try process.run()
+        let process = try startProgram(["/usr/bin/env"] + arguments, output: log, errors: log)
         daemon.withLock { $0 = process.processIdentifier }
         try "\(process.processIdentifier)".write(toFile: directory + "/tgtd.pid", atomically: true, encoding: .utf8)
     }

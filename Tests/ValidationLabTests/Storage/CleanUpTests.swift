@@ -61,14 +61,11 @@ extension ValidationLab {
             let before = try await stage.client(of: ValidationStage.n1).call(Endpoints.keptReports).map(\.id)
             let token = try await stage.client(of: ValidationStage.n2).call(Endpoints.makeToken, body: TokenRequest()).token
             let disks = [try await stage.disk(2), try await stage.disk(3)].flatMap { ["--disk", $0.rawValue] }
-            let process = Process()
-            process.executableURL = URL(
-                fileURLWithPath: (stage.lab.tools.apusd as NSString).deletingLastPathComponent + "/apus")
-            process.arguments =
-                ["validate", "--yes", "--socket", try stage.node(ValidationStage.n1).apiSocket, "--token", token]
+            let program = (stage.lab.tools.apusd as NSString).deletingLastPathComponent + "/apus"
+            let arguments =
+                [program, "validate", "--yes", "--socket", try stage.node(ValidationStage.n1).apiSocket, "--token", token]
                 + ["--tests", Self.tests.joined(separator: ",")] + disks
-            (process.standardOutput, process.standardError) = (FileHandle.nullDevice, FileHandle.nullDevice)
-            try process.run()
+            let process = try startProgram(arguments, output: FileHandle.nullDevice, errors: FileHandle.nullDevice)
             let isWriting = try await eventually(within: 60, every: 5) { !process.isRunning || !stage.traces().isEmpty }
             #expect(isWriting && process.isRunning)
             // Again and again, as somebody does who is in a hurry; a signal that comes while the one before is handled is lost.
