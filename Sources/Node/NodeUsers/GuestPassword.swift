@@ -4,10 +4,6 @@ import ClusterModel
 import Foundation
 import NodeContext
 
-#if canImport(CCrypt)
-import CCrypt
-#endif
-
 /// Hashes the passwords of guest accounts with libcrypt, in the crypt(5) format that cloud-init expects.
 enum GuestPassword {
     /// SHA-512, which every Linux and BSD guest can verify. Older and musl-based guests lack yescrypt.
