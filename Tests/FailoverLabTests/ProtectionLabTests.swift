@@ -37,11 +37,25 @@ struct ProtectionLabTests {
                 if network == .storage {
                     _ = try await stage.wait(n1, until: "n1 is essential") { $0.tolerance == "The cluster loses quorum if n1 fails." }
                 }
+                try await checkAcknowledgment(isAccepted: network == .migration, in: shell)
                 try await stage.node(n2).restore(network)
                 try await wait(forEvents: ["protection-lost", "protection-restored"], about: kind, in: stage)
                 try await wait(forExitCode: 0, in: shell)
             }
+            try await expectEventually(within: 90, "the acknowledgment of the repaired link expires") {
+                try await shell.run("apus events").contains("An acknowledgment expired")
+            }
         }
+    }
+
+    /// Acknowledges the first cause. The cause of a lost failover must be rejected.
+    private func checkAcknowledgment(isAccepted: Bool, in shell: ShellLab) async throws {
+        let id = "$(apus cluster protection --json | jq -r '[.problems[].id | values][0]')"
+        let output = try await shell.run(
+            "apus cluster acknowledge \(id) --reason 'New cable ordered.' || true; apus cluster protection || true")
+        #expect(
+            output.contains(isAccepted ? "OK: No new problems found. 1 warning is acknowledged." : "You can acknowledge only"), "\(output)")
+        #expect(output.contains("New cable ordered.") == isAccepted, "\(output)")
     }
 
     private func withProtectedVM(_ body: @Sendable (ClusterStage, ShellLab) async throws -> Void) async throws {

@@ -9,7 +9,7 @@ export const shellOnly = [
   [/^cluster destroy --local/, 'It needs root on a host that the cluster does not manage.'],
   [/^node (network|setup)/, 'It changes the addresses of a host, and needs root there.'],
   [/^user sso/, 'You configure it once, with values from the identity provider.'],
-  [/^(replica remove .*--force|import cutover .*--no-start|vm import .*--disk|vm create )/, 'It is for rare cases. See Docs/console.md.'],
+  [/^(replica remove .*--force|import cutover .*--no-start|vm import .*--disk|vm create )/, 'It is for rare cases.'],
 ]
 
 /**

@@ -27,9 +27,9 @@ extension MembershipService {
             report.tolerance = problem.message
         }
         for (_, facts) in facts.sorted(by: { $0.key < $1.key }) where state.nodes.count > 1 {
+            report.warnings += (result.notices ?? []).filter { $0.node == facts.node }.map(\.message)
             // This node reports its own certificate also without quorum.
-            report.warnings += [state.cpuWarning(about: facts), facts.node == node ? nil : facts.certificateWarning].compactMap(\.self)
-            report.warnings += state.networkWarnings(about: facts)
+            if facts.node != node, let warning = facts.certificateWarning { report.warnings.append(warning) }
         }
         report.warnings += await volumeMonitor.warnings
         report.warnings += result.problems.filter { $0.volumes != nil }.map { "\($0.message) \($0.remedy)" }
