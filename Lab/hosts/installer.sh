@@ -1,5 +1,5 @@
 #!/bin/bash
-# installer.sh single|cluster [IMAGE] - installs one or two emulated hosts from the image of `make installer`, and runs a browser test on them.
+# installer.sh single|cluster [IMAGE] - installs emulated hosts from the image of `make installer`, and runs a browser test on them.
 #
 # installer.py does the installation, and ConsoleTests.InstalledHostsTests the rest. KEEP=1 keeps the hosts.
 set -euo pipefail

@@ -36,8 +36,8 @@ tmp=$(mktemp -d "$cache/.base.XXXXXX"); trap 'rm -rf --one-file-system "$tmp"' E
 chmod 755 "$tmp"
 for suite in "$main $release" "$main $release-updates" "$security $release-security"; do
   echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $suite main non-free-firmware" >>"$tmp/sources.list"
-  timeout 120 /usr/lib/apt/apt-helper -o APT::Sandbox::User=root download-file "${suite/ //dists/}/InRelease" "$tmp/${suite#* }.release" >/dev/null ||
-    die "cannot read ${suite#* } from ${suite% *}. Check the network."
+  timeout 120 /usr/lib/apt/apt-helper -o APT::Sandbox::User=root download-file "${suite/ //dists/}/InRelease" \
+    "$tmp/${suite#* }.release" >/dev/null || die "cannot read ${suite#* } from ${suite% *}. Check the network."
 done
 base=$cache/base-$release-$(cat "$0" "$tmp"/*.release | sha256sum | cut -c 1-12)
 [ ! -d "$base" ] || { echo "$base"; exit 0; }

@@ -5,6 +5,7 @@
 #   ANSWERS=FILE    adds an answer file, which makes the image install without questions
 #   QUICK=1         compresses faster and less, for tests
 set -euo pipefail
+umask 022
 here=$(dirname "$(realpath "$0")")
 die() { echo "make installer: $*" >&2; exit 1; }
 [ $# = 2 ] || { sed -n 2,6p "$0" >&2; exit 64; }
@@ -29,7 +30,8 @@ build_system() {
   local root=$tmp/root compression=(-comp zstd -b 1M)
   [ -z "${QUICK:-}" ] || compression=(-comp lz4)
   cp -a "$base/root" "$root"
-  cp -r --preserve=mode "$here/host/." "$root/"
+  # The modes do not depend on the umask of the checkout.
+  tar -C "$here/host" --owner=0 --group=0 --mode=u=rwX,go=rX -c . | tar -C "$root" -x
   cp "$packages"/*.deb "$root/tmp/"
   # shellcheck disable=SC2016
   unshare --mount --pid --fork chroot "$root" env DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8 TMPDIR=/tmp sh -euc '
@@ -54,7 +56,8 @@ build_system() {
 build_ram_disk() {
   local root=$tmp/initrd drivers=$base/root/usr/lib/modules/$kernel/kernel/drivers modules
   cp -a "$base/installer" "$root"
-  rm -rf "$root"/lib/modules/* "$root"/lib/debian-installer*.d/S*{brltty,speakup,rescue-check,auto-install} "$root/lib/udev/rules.d/brltty.rules"
+  rm -rf "$root"/lib/modules/* "$root"/lib/debian-installer*.d/S*{brltty,speakup,rescue-check,auto-install} \
+    "$root/lib/udev/rules.d/brltty.rules"
   mapfile -t modules < <(find "$drivers"/{ata,hid,usb/host,usb/storage,virtio} -name '*.ko*' -printf '%f\n' | sed 's/\.ko.*//')
   modules+=(sd_mod sr_mod virtio_blk virtio_scsi hv_storvsc hyperv_keyboard vmw_pvscsi isofs squashfs loop)
   chroot "$base/root" modprobe --set-version "$kernel" --all --show-depends "${modules[@]}" |
@@ -66,7 +69,8 @@ build_ram_disk() {
   echo "$uuid" >"$root/apus/medium-uuid"
   echo 'export MENU=/apus/menu' >"$root/lib/debian-installer.d/S69apus"
   # The other components of Debian's installer never run, and loading their dialogs takes time.
-  find "$root/var/lib/dpkg/info" -name '*.templates' ! -name 'cdebconf*' ! -name 'rootskel.*' ! -name 'di-utils.*' ! -name '*preseed*' -delete
+  find "$root/var/lib/dpkg/info" -name '*.templates' ! -name 'cdebconf*' ! -name 'rootskel.*' ! -name 'di-utils.*' \
+    ! -name '*preseed*' -delete
   cp "$here/templates" "$root/var/lib/dpkg/info/apus.templates"
   # With this file, the installer runs on one console instead of all. Nothing may load it, because the loader tries to mount every disk.
   : >"$root/preseed.cfg"
@@ -78,7 +82,8 @@ build_boot_loaders() {
   local efi=$tmp/efi.img grub=$base/root/usr/lib/grub
   cp "$here/grub.cfg" "$iso/boot/grub/"
   cp "$base/root/boot/vmlinuz-$kernel" "$iso/apus/vmlinuz"
-  chroot "$base/root" grub-mkimage -O i386-pc-eltorito -p /boot/grub biosdisk iso9660 normal linux serial terminal test >"$iso/boot/grub/bios.img"
+  chroot "$base/root" grub-mkimage -O i386-pc-eltorito -p /boot/grub biosdisk iso9660 normal linux serial terminal test \
+    >"$iso/boot/grub/bios.img"
   # Debian's signed GRUB finds the medium by this file.
   echo "Apus installer" >"$iso/.disk/info"
   mkfs.vfat -C "$efi" 8192 >/dev/null
@@ -87,8 +92,12 @@ build_boot_loaders() {
   mcopy -i "$efi" "$grub/x86_64-efi-signed/gcdx64.efi.signed" ::EFI/BOOT/grubx64.efi
 }
 
-system=$base/system-$({ echo "${QUICK:-}"; declare -f build_system; cat "$packages"/*.deb; find "$here/host" -type f | sort | xargs -d '\n' cat; } |
-  sha256sum | cut -c 1-12).squashfs
+system_inputs() {
+  echo "${QUICK:-}"; declare -f build_system; cat "$packages"/*.deb
+  tar -C "$here/host" --sort=name --mtime=@0 -c .
+}
+
+system=$base/system-$(system_inputs | sha256sum | cut -c 1-12).squashfs
 if [ ! -f "$system" ]; then
   echo "make installer: adding the Apus packages and compressing the system"
   build_system "$tmp/system.squashfs"

@@ -45,7 +45,6 @@ struct InstalledHostsTests {
             try await user.click(.link, "Create VM…")
 
             let destination = try await user.createVM() == "n1" ? "n2" : "n1"
-            try await user.browser.open("https://10.90.0.1:7061/#/machines/vm1")
             try await user.click(.link, "Migrate…")
             try await user.click(.button, "Migrate to \(destination)")
             try await user.see("vm1 is running on \(destination)")
@@ -90,16 +89,20 @@ private final class NewUser {
         try await click(.button, "Next")
     }
 
-    /// Returns the node that runs the VM.
+    /// Ends on the page of the VM, and returns the node that runs it.
     @discardableResult func createVM() async throws -> String {
         try await select("Other")
         try await browser.give(file: Self.iso, to: "Upload an ISO file")
         enteredValues.append("ISO file")
+        try await browser.wait(
+            until: "the image is selected", within: Self.patience, "find('list', 'Installation media').value === 'guest'")
         try await click(.button, "Next")
         try await write("256 MiB", into: "Memory")
         try await write("1 GiB", into: "Disk size")
         try await click(.button, "Next")
         try await click(.button, "Create VM")
+        try await browser.wait(until: "the display is connected", within: Self.patience, "usable('button', 'Ctrl-Alt-Del')")
+        try await browser.open("https://10.90.0.1:7061/#/machines/vm1")
         try await see("Running on n")
         return try await browser.value("document.body.innerText.match(/Running on\\s+(n\\d)/)[1]")
     }
