@@ -14,11 +14,28 @@ struct DegradedClusterTests {
     @Test("The console shows a standby node without storage, and a VM on an isolated node", .timeLimit(.minutes(12)))
     func degradation() async throws {
         try await withCluster { stage, browser in
+            try await acknowledgeWarning(stage, browser)
             _ = try await stage.idleMachines(1)
             try await editFenceDevice(stage, browser)
             try await loseStorage(stage, browser)
             try await isolateOwner(stage, browser)
         }
+    }
+
+    private func acknowledgeWarning(_ stage: ConsoleStage, _ browser: Browser) async throws {
+        try await stage.visit("")
+        _ = try await stage.lab.apus(["cluster", "quorum", "set", "--witness-maintenance", "on", "--yes"])
+        try await browser.see("1 problem: The cluster loses quorum", within: .seconds(60))
+        try await browser.click(.button, "Acknowledge…")
+        try await browser.write("<b>Array</b> update", into: "Reason")
+        try await browser.press(.enter)
+        try await browser.see("No new problems found.")
+        try await browser.see("<b>Array</b> update")
+        try await browser.click(.button, "Withdraw")
+        try await browser.wait(until: "one banner is shown", "document.querySelectorAll('.complaints li').length === 1")
+        #expect(try await !browser.value("document.querySelector('.complaints').innerText.includes('apus')"))
+        try await browser.click(.button, "End witness maintenance")
+        try await browser.see("No problems found.", within: .seconds(60))
     }
 
     private func editFenceDevice(_ stage: ConsoleStage, _ browser: Browser) async throws {
