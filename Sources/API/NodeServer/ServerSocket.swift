@@ -1,10 +1,5 @@
 import Foundation
 
-#if canImport(Glibc)
-#elseif canImport(Musl)
-import Musl
-#endif
-
 /// The place of the Unix socket in the file system: claimed by one server at a time, readable and writable by root only.
 ///
 /// The socket is bound in a folder that only root can enter and then renamed to its place. So at no time can others connect, which a
