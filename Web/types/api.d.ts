@@ -11,7 +11,9 @@ interface AccessTokenReply {
 interface Acknowledgment {
   acknowledgedAt: number  // When the warning was acknowledged, in milliseconds since 1970.
   id: string  // The ID of the warning.
+  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica'  // What the warning affects.
   message: string  // The text of the warning.
+  node?: string  // The node that the warning is about.
   reason: string  // Why the user accepts the warning.
   user: string  // The user who acknowledged the warning.
 }
@@ -25,7 +27,7 @@ interface ApplyReport {
 }
 
 interface AuditReport {
-  records: { action: string, address?: string, node?: string, request: string, result: string, time: string, user: string }[]  // Newest first.
+  records: { action: string, address?: string, node?: string, object?: string, request: string, result: string, time: string, user: string }[]  // Newest first.
   warnings: string[]  // Why records can be missing.
 }
 
@@ -165,7 +167,7 @@ interface ClusterStatusReport {
   node: string  // The responding node.
   nodeAdditionProblem?: string  // Why the cluster cannot accept another node. Absent if it can.
   nodes: ClusterMemberLine[]
-  otherWarnings?: string[]  // The warnings that protection does not list as problems. Absent from an older version.
+  otherWarnings?: string[]  // The warnings that protection does not list as problems or as acknowledged. Absent from an older version.
   protection?: ProtectionReport  // Whether the VMs would survive the next failure. Absent from an older version.
   quorumRevision?: string  // The revision of the quorum settings.
   secondsUntilStop: number  // How long VMs stay paused without quorum before they are stopped, unless stopsPausedVMs is false.
@@ -222,6 +224,7 @@ interface DeletedMachineStatus {
   definition: VMDefinition
   deletedAt: string
   deletedBy?: string  // User who deleted the VM.
+  isReplacedByRestore?: boolean  // True if these are the previous disks of a VM that was restored in place.
 }
 
 type Departure = 'live' | 'quick' | 'stop'
@@ -250,11 +253,11 @@ interface DestinationPlan {
   refusal?: string  // Why no estimate is available.
 }
 
-type DiskBus = 'virtio' | 'virtio-scsi' | 'sata' | 'pvscsi' | 'ide'
-
 interface DiscoveredTargets {
-  targets: string[]
+  targets: string[]  // Names of the targets that the portal offers to this host.
 }
+
+type DiskBus = 'virtio' | 'virtio-scsi' | 'sata' | 'pvscsi' | 'ide'
 
 interface FailureForecast {
   failedNodes: string[]  // The nodes that are assumed to fail.
@@ -267,7 +270,7 @@ interface FailureForecast {
 interface FailureImpact {
   keepsQuorum?: boolean  // Absent if unknown.
   node?: string  // Absent for the witness.
-  summary: string  // A phrase such as "2 VMs would fail over".
+  summary: string  // A phrase such as "2 VMs would restart on another node".
   verdict: ProtectionVerdict
 }
 
@@ -295,6 +298,8 @@ interface FileUpload {
   receivedByteCount: number  // Number of bytes received, counted from the start of the file.
 }
 
+type Firmware = { bios: {} } | { uefi: {} } | { kernel: { commandLine: string, initrd?: string, path: string } }
+
 interface GuestInfo {
   fileSystems: { mountPoint: string, totalBytes: number, type: string, usedBytes: number }[]  // The mounted local file systems.
   hostName?: string  // The guest's own host name.
@@ -314,6 +319,16 @@ interface GuestPasswordHash {
 interface HostEvidence {
   node: string
   parts: { name: string, text: string }[]  // Logs and settings, without secrets.
+}
+
+interface HostSetupStatus {
+  certificateFingerprint: string  // SHA-256 fingerprint of the web console's certificate, as browsers show it.
+  consoleURL?: string  // URL of the web console of this host. Absent if the console is disabled.
+  initiator?: string  // iSCSI initiator name of this host. Absent if the host has none.
+  loginProblem?: string  // Why this host cannot log in to an iSCSI target through the API. Absent if it can.
+  volumeByteCount?: number  // Default size of that volume. Absent on a cluster member, and if the path already has a volume or cannot hold one.
+  volumePath: string  // Default path of the volume of a single server.
+  volumeProblem?: string  // Why the default path cannot hold the volume.
 }
 
 interface ImageStatus {
@@ -596,23 +611,23 @@ interface ProtectionImpactRequest {
 }
 
 interface ProtectionProblem {
-  canAcknowledge?: boolean
-  causedBy?: string
-  id?: string
+  canAcknowledge?: boolean  // Whether an administrator can acknowledge the problem. True only if it and all of its effects are warnings.
+  causedBy?: string  // The ID of the problem that causes this one. Absent if this problem is a cause.
+  id?: string  // Identifies the problem until its text or its effects change. Absent for an effect of another problem.
   kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica'
   machines: string[]  // The affected VMs.
   message: string
   node?: string  // The node that the problem is about.
-  remedy: string  // What the administrator can do.
+  remedy: string  // What the administrator can do. Empty if the message of a notice includes it.
   severity: ProtectionVerdict
   volumes?: string[]  // The affected volumes, for a problem of a Ceph pool or file system.
 }
 
 interface ProtectionReport {
-  acknowledgments?: Acknowledgment[]
-  notices?: ProtectionProblem[]
+  acknowledgments?: Acknowledgment[]  // The acknowledged warnings, which are not among the problems and notices. Absent if there are none.
   machines: VMProtection[]  // Sorted by name.
   nodes: FailureImpact[]  // The effect of the failure of each node that is up.
+  notices?: ProtectionProblem[]  // Warnings about the configuration that do not affect the verdict. Absent if there are none.
   problems: ProtectionProblem[]  // The most severe first. One problem can affect many VMs.
   summary: string  // The verdict in one line. It names no VMs.
   verdict: ProtectionVerdict  // The severity of the worst problem.
@@ -862,21 +877,13 @@ interface StartOutlook {
   warning?: string  // Why no node can start the VM, and what to do. Absent if a node can start it.
 }
 
+interface TargetLogin {
+  keptCredentials: boolean  // Whether the host already had CHAP credentials for the target, and has kept them instead of those of the request.
+}
+
 type TaskResult = {} | {}[]
 
 type TestState = 'waiting' | 'running' | 'ended'
-
-interface HostSetupStatus {
-  initiator?: string
-  loginProblem?: string
-  volumeByteCount?: number
-  volumePath: string
-  volumeProblem?: string
-}
-
-interface TargetLogin {
-  keptCredentials: boolean
-}
 
 interface TokenReply {
   address: string
@@ -907,7 +914,7 @@ interface VMDefinition {
   cpuModel: string  // QEMU CPU model such as EPYC-Rome, a level such as x86-64-v3, or best for the best model that all nodes support.
   description?: string  // Description of the VM. It can have several lines.
   disks: VMDisk[]  // Disks, in boot order.
-  firmware: { bios: {} } | { uefi: {} } | { kernel: { commandLine: string, initrd?: string, path: string } }  // Firmware that boots the guest. For a direct kernel boot, a file has { kernel: PATH, initrd: PATH, commandLine: TEXT }.
+  firmware: Firmware  // Firmware that boots the guest. For a direct kernel boot, a file has { kernel: PATH, initrd: PATH, commandLine: TEXT }.
   freezesForBackup?: boolean  // Whether the guest agent freezes the guest's file systems for a backup. Default: true.
   guest?: 'windows'  // Guest operating system, if it needs specific virtual devices.
   hotAdded?: { guestBaselineMiB?: number, modulesMiB: number[], vcpus: number }  // The part of memoryMiB and vcpus that was added since the VM booted. Ignored in requests.
