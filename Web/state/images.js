@@ -13,8 +13,10 @@ export function useImages() {
   const [beat, setBeat] = useState(0)
   // One of them may be about images.
   const orders = useStore(state => state.orders.length)
-  const names = [...useCluster().disks.values()].flatMap(disk => disk.extents.flatMap(({ name }) => imageOf(name) ?? []))
-  const state = /** @type {Answer<ImageStatus[]>} */ (useAnswer(route('images'), `${names} ${orders} ${beat}`))
+  const { disks, machines } = useCluster()
+  const names = [...disks.values()].flatMap(disk => disk.extents.flatMap(({ name }) => imageOf(name) ?? []))
+  const attachments = [...machines].flatMap(([name, vm]) => (vm.machine.definition.cdroms ?? []).map(({ image }) => `${name}:${image}`))
+  const state = /** @type {Answer<ImageStatus[]>} */ (useAnswer(route('images'), `${names} ${attachments} ${orders} ${beat}`))
   useEffect(() => {
     if (!state.answer?.some(image => !image.digest)) return
     const timer = setTimeout(() => setBeat(beat => beat + 1), pause)
