@@ -95,7 +95,8 @@ export const screenReason = machine =>
 
 /** @param {VMStatus[]} machines */
 const start = machines => machines.forEach(machine =>
-  order(`Starting ${nameOf(machine)}`, 'POST', route('machines', nameOf(machine), 'start')))
+  order(`Starting ${nameOf(machine)}`, 'POST', route('machines', nameOf(machine), 'start'), undefined,
+    { again: pageOf('machines', nameOf(machine), 'change') }))
 
 /** @param {VMStatus[]} machines @param {boolean} force */
 const stop = (machines, force) => machines.forEach(machine =>

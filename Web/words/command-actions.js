@@ -59,7 +59,7 @@ export const commandActions = [
   ['(?:disk|volume) list', 'Storage', 'storage', 'view'],
   ['share list', 'Storage', 'storage', 'view'],
   ['image add', 'Add image…', 'add-image'],
-  ['image (?:list|remove)', 'Images', 'storage', 'view'],
+  ['image (?:list|remove)', 'Images', 'images', 'view'],
   ['network add', 'Create network…', 'create-network'],
   ['network remove', 'Remove network…', 'networks'],
   ['network (?:list|show)', 'Networks', 'networks', 'view'],
