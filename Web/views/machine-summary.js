@@ -7,6 +7,7 @@ import { eventsAbout, pageOf } from '../state/address.js'
 import { hadName, isOn, machineLoads, nameOf } from '../state/machines.js'
 import { protectionOf } from '../state/protection.js'
 import { machineRefusal, refusal } from '../state/session.js'
+import { hasOneNode } from '../state/setup.js'
 import { useCluster, useStore } from '../state/store.js'
 import { inactiveReason } from '../words/conditions.js'
 import { afterCrash } from '../words/machine-fields.js'
@@ -40,7 +41,7 @@ export function MachineSummary({ machine }) {
       h(System, { machine }),
       h('section',
         h('h2.subhead', 'Availability', mayEdit && h('a', { href: pageOf('machines', name, 'policy') }, 'High availability')),
-        h(Availability, { machine })),
+        h(Availability, { machine, canMove: !hasOneNode(cluster) })),
       isOn(machine) && h(Guest, { guest: machine.guest })),
     machine.machine.hasJournal && machine.replication?.role !== 'replica' && h(KeptPoints, { name }),
     h(RecentEvents, { machine }))
@@ -104,16 +105,16 @@ function Loads({ load, memoryMiB }) {
 
 const priorities = { high: 'High', normal: 'Normal', low: 'Low' }
 
-/** @param {{ machine: VMStatus }} props */
-const Availability = ({ machine: { machine: { definition }, state, policy, replication } }) => h('dl.facts',
+/** @param {{ machine: VMStatus, canMove: boolean }} props canMove: whether the cluster has another node */
+const Availability = ({ machine: { machine: { definition }, state, policy, replication }, canMove }) => h('dl.facts',
   replication && together(
     h('dt', 'Replication'), h('dd', h('a', { href: `${pageOf('replication')}?vm=${definition.name}` }, roleText(replication)))),
   h('dt', 'On crash'), h('dd', afterCrash(definition)),
-  h('dt', 'On node drain'), h('dd', drainLabel(policy)),
+  canMove && together(h('dt', 'On node drain'), h('dd', drainLabel(policy))),
   policy?.startAfter && together(h('dt', 'Starts after'), h('dd', listed(policy.startAfter))),
   policy?.readiness && together(h('dt', 'Ready when'), h('dd', readinessLabel(policy.readiness))),
   policy?.readiness && state === 'running' && together(
     h('dt', 'Readiness'), h('dd', h(ReadinessResult, { name: definition.name, setting: policy.readiness }))),
   policy?.isExcludedFromBalancing && together(h('dt', 'Balancing'), h('dd', 'Excluded')),
   h('dt', 'Priority'), h('dd', priorities[policy?.priority ?? 'normal']),
-  h('dt', 'Preferred owners'), h('dd', listed(policy?.preferredOwners ?? [], 'then') || 'Any'))
+  canMove && together(h('dt', 'Preferred owners'), h('dd', listed(policy?.preferredOwners ?? [], 'then') || 'Any')))
