@@ -5,6 +5,7 @@ import { importVMs } from '../actions/imports.js'
 import { machineActions } from '../actions/machines.js'
 import { createNetwork } from '../actions/networks.js'
 import { nodeActions } from '../actions/nodes.js'
+import { addShare } from '../actions/shares.js'
 import { h, useEffect, useId, useMemo, useState } from '../parts/element.js'
 import { useDialog } from '../parts/question.js'
 import { ConditionSign, Icon } from '../parts/sign.js'
@@ -109,7 +110,8 @@ const pages = [
  */
 const globalActions = (cluster, session) => [
   ...clusterActions(cluster, session).flat().filter(action => action.to),
-  importVMs(cluster, session), addImage(session), createNetwork(session), ...generalBackupActions(session).filter(({ label }) => label.endsWith('…')),
+  importVMs(cluster, session), addImage(session), createNetwork(session), addShare(session),
+  ...generalBackupActions(session).filter(({ label }) => label.endsWith('…')),
   { label: 'Add user…', to: pageOf('add-user'), reason: refusal(session, 'administrator') },
 ]
 

@@ -4,11 +4,26 @@ import { byName } from '../words/numbers.js'
 /** @typedef {{ name?: string, byteOffset: number, byteCount: number, isDeleted?: boolean }} Piece name: MACHINE/DISK; absent where nothing lies */
 
 /**
- * Cluster Shared Volumes, by name.
+ * The volumes of the cluster, by name.
  * @param {Cluster} cluster
- * @returns {Volume[]}
  */
-export const volumesOf = cluster => [...cluster.disks.values()].flatMap(disk => {
+export const volumesOf = cluster => allVolumes(cluster).filter(({ disk }) => disk.volumeState !== 'unused')
+
+/**
+ * The volumes that the nodes can read but the cluster does not use, such as those of a lost cluster. A removed volume is not among them.
+ * @param {Cluster} cluster
+ */
+export const unusedVolumesOf = cluster => allVolumes(cluster).filter(({ disk }) => disk.volumeState === 'unused' && !isAvailable(disk))
+
+/**
+ * Whether Create volume offers a LUN. A removed volume stays on its LUN, but has no extents.
+ * @param {SharedDiskStatus} disk
+ */
+export const isAvailable = disk => !disk.backend && !isWitness(disk)
+  && (!('clusterSharedVolume' in disk.content) || disk.volumeState === 'unused' && disk.extents.length === 0)
+
+/** @param {Cluster} cluster @returns {Volume[]} */
+const allVolumes = cluster => [...cluster.disks.values()].flatMap(disk => {
   if (!('clusterSharedVolume' in disk.content)) return []
   const free = pieces(disk).filter(piece => !piece.name).map(piece => piece.byteCount)
   return {
@@ -54,7 +69,11 @@ export function carries(disk) {
   const { content } = disk
   if ('damaged' in content && unreadableName(disk)) return content.damaged.description.replace(/^./, first => first.toUpperCase())
   if ('empty' in content) return 'Empty'
-  if ('clusterSharedVolume' in content) return `Volume ${content.clusterSharedVolume.label}`
+  if ('clusterSharedVolume' in content) {
+    const { label } = content.clusterSharedVolume
+    if (disk.volumeState !== 'unused') return `Volume ${label}`
+    return `${disk.extents.length ? 'Volume' : 'Empty volume'} ${label}, not used by this cluster`
+  }
   if ('damaged' in content) return `Damaged: ${content.damaged.description}`
   const { description } = content.foreign
   return isWitness({ content }) ? description[0].toUpperCase() + description.slice(1) : `Foreign data: ${description}`

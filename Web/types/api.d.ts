@@ -291,6 +291,16 @@ interface FencingReport {
   revision?: string  // The revision of the order.
 }
 
+interface FileShare {
+  domain?: string  // Domain or workgroup of the SMB user.
+  kind: 'nfs' | 'smb'  // The protocol.
+  name: string  // Name of the share, and of its mount point.
+  path: string  // Path of the NFS export, such as /volume1/backups, or name of the SMB share with an optional subdirectory.
+  server: string  // Host name or IP address of the file server.
+  use: 'backups' | 'witness'  // What the share stores. It determines the mount options.
+  user?: string  // SMB user. Absent for guest access and for NFS.
+}
+
 interface FileUpload {
   byteCount: number
   id: string
@@ -529,6 +539,22 @@ interface NetworkStatus {
   revision?: string  // Send it with a change, to protect against concurrent changes.
 }
 
+interface NodeDevices {
+  disks?: NodeDisk[]  // Disks of the host's kernel. Absent if they cannot be listed.
+  interfaces?: NodeInterface[]  // Network interfaces, without the loopback interface and the taps of VMs. Absent if they cannot be listed.
+  node: string  // The node on this host.
+  problem?: string  // Why the interfaces or the disks cannot be listed.
+}
+
+interface NodeDisk {
+  byteCount: number  // Size in bytes.
+  model?: string  // Model that the disk reports.
+  path: string  // Device path, such as /dev/sdb.
+  serial?: string  // Serial number.
+  transport?: string  // Connection type, such as sata, nvme, iscsi or fc.
+  usage?: string  // What uses the disk, or why it cannot become a local volume. Absent if the disk is unused.
+}
+
 interface NodeFacts {
   acceleration: Acceleration  // Accelerator, detected by starting a minimal guest.
   accelerationEvidence: string  // Why this accelerator is used.
@@ -560,6 +586,18 @@ interface NodeFacts {
   qemuVersion: string
   unlinkedBridges?: string[]  // Bridges whose uplink has no link.
   vhostNetProblem?: string  // Why VMs under KVM cannot use vhost-net.
+}
+
+interface NodeInterface {
+  addresses: string[]  // IP addresses with their prefix lengths, without link-local addresses.
+  hasLink: boolean  // Whether the interface is enabled and has a carrier.
+  isManaged: boolean  // Whether Apus created the interface for its VM networks.
+  kind: 'adapter' | 'bond' | 'bridge' | 'vlan'  // The type of the interface.
+  mac: string  // MAC address.
+  master?: string  // The bridge or bond that the interface belongs to.
+  megabitsPerSecond?: number  // Link speed in Mbit/s, if the driver reports it.
+  mtu: number  // MTU in bytes.
+  name: string  // Name of the interface, such as eno1.
 }
 
 interface NodeLoad {
@@ -791,6 +829,26 @@ interface SettingInfo {
   type: 'boolean' | 'integer' | 'size' | 'rate' | 'choice' | 'word' | 'text' | 'prose' | 'script' | 'yaml' | 'sshKeys' | 'section' | 'state'  // Kind of value.
 }
 
+interface ShareMount {
+  freeBytes?: number  // Free space on the share, in bytes.
+  problem?: string  // Cause and remedy, if the state is failed or unknown.
+  state: 'mounting' | 'mounted' | 'failed' | 'unknown'  // Whether the node can use the share. It is unknown if the node does not respond.
+}
+
+interface ShareRequest {
+  password?: string  // Password of the SMB user. If absent, the stored password is kept, provided that the server and the user are unchanged.
+  replaces?: boolean  // If true, change an existing share. Otherwise, the request fails if a share with this name has other settings.
+  share: FileShare  // The settings. Their name must match the name in the path.
+}
+
+interface ShareStatus {
+  directory: string  // Directory on the share that you can use as a backup repository or witness.
+  nodes: Record<string, ShareMount>  // State of the mount, by node name.
+  share: FileShare  // The settings, without the password.
+  source: string  // The location in the notation of mount, such as nas:/backups or //nas/backups.
+  usedBy: string[]  // What the cluster stores on the share. A share in use cannot be removed.
+}
+
 interface SharedDiskStatus {
   backend?: { kind: 'local' | 'ceph', location: string, monitors?: string[], node?: string, user?: string }  // Absent for a LUN of the SAN.
   blockByteCount: number
@@ -917,6 +975,7 @@ interface VMDefinition {
   firmware: Firmware  // Firmware that boots the guest. For a direct kernel boot, a file has { kernel: PATH, initrd: PATH, commandLine: TEXT }.
   freezesForBackup?: boolean  // Whether the guest agent freezes the guest's file systems for a backup. Default: true.
   guest?: 'windows'  // Guest operating system, if it needs specific virtual devices.
+  hasBootMenu?: boolean  // Whether the firmware offers its boot menu. Default: false.
   hotAdded?: { guestBaselineMiB?: number, modulesMiB: number[], vcpus: number }  // The part of memoryMiB and vcpus that was added since the VM booted. Ignored in requests.
   id: string  // SMBIOS system UUID of the VM.
   interfaces: VMInterface[]  // Network adapters.

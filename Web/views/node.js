@@ -12,12 +12,13 @@ import { isOn, machinesByOwner, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { impactOf, problemsOfNode, protectionOf } from '../state/protection.js'
 import { hidesQuorum } from '../state/setup.js'
+import { refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
-import { good, machineCondition, nodeCondition, warning } from '../words/conditions.js'
+import { machineCondition, nodeCondition } from '../words/conditions.js'
 import { bytes, mebibytes, outOf, percent } from '../words/numbers.js'
-import { duration } from '../words/times.js'
 import { History } from './load-history.js'
 import { Missing } from './missing.js'
+import { Devices } from './node-devices.js'
 import { Draining } from './node-draining.js'
 import { Isolation, Loss, WhatToDo } from './node-lost.js'
 import { Impact, ProtectionCell } from './protection.js'
@@ -47,8 +48,8 @@ export function Node({ name }) {
         h(EventList, { events: events.slice(0, 8) })),
       h('section',
         member?.state === 'isolated' ? h(Isolation, { name }) : isAway ? h(WhatToDo, { name }) : h(Load, { name, load: cluster.load.get(name) }),
-        node.facts && h(Bridges, { facts: node.facts }),
-        node.facts && h(Versions, { facts: node.facts }))))
+        node.facts && h(Versions, { facts: node.facts }))),
+    node.facts && h(Devices, { name, facts: node.facts, mayAddVolume: cluster.nodes.size === 1 && !refusal(session, 'administrator') }))
 }
 
 /** @param {NodeStatus} node @param {ClusterMemberLine | undefined} member @param {Condition} is */
@@ -78,14 +79,6 @@ const Load = ({ name, load }) => load && together(
     h('b', percent(load.cpu))),
   h('p.quiet', `Memory in use: ${outOf(bytes(load.memoryUsedBytes), bytes(load.memoryBytes))}.`),
   h(History, { subject: name, tops: { memory: load.memoryBytes } }))
-
-/** @param {{ facts: NodeFacts }} props */
-const Bridges = ({ facts: { bridges, unlinkedBridges = [], bridgeDelays = {} } }) => together(
-  h('h2.subhead', 'Bridges'),
-  h('table', h('tbody', bridges.map(bridge => h('tr', { key: bridge },
-    h('th', { scope: 'row' }, bridge),
-    h('td', h(ConditionText, { is: unlinkedBridges.includes(bridge) ? warning('No link') : good('Up') })),
-    h('td.quiet', bridgeDelays[bridge] && `${duration(bridgeDelays[bridge] * 1000)} forwarding delay (STP is enabled)`))))))
 
 /** @param {{ facts: NodeFacts }} props */
 const Versions = ({ facts }) => together(

@@ -37,6 +37,7 @@ import { Restore } from '../wizards/restore.js'
 import { RestoreFiles, RestoreVM } from '../wizards/restore-backup.js'
 import { OwnSecondFactor } from '../wizards/second-factor.js'
 import { SingleServer } from '../wizards/single-server.js'
+import { ShareEditor } from '../wizards/share.js'
 import { AddSite, CreateSiteToken, EditSite } from '../wizards/site.js'
 import { SiteFailover } from '../wizards/site-failover.js'
 import { SiteMove } from '../wizards/site-move.js'
@@ -85,6 +86,8 @@ const guarded = {
   'add-volume': ['administrator', 'create volumes'],
   'add-ceph-volume': ['administrator', 'create volumes'],
   'add-local-volume': ['administrator', 'create volumes'],
+  'add-share': ['administrator', 'mount shares'],
+  'shares/edit': ['administrator', 'edit shares'],
   'storage/ceph': ['administrator', 'edit volumes'],
   'storage/drain': ['administrator', 'drain volumes'],
   'storage/grow': ['administrator', 'grow volumes'],
@@ -240,6 +243,8 @@ export function pageAt([place = '', name, part], query) {
     case 'add-volume': return h(AddVolume)
     case 'add-ceph-volume': return h(AddCephVolume)
     case 'add-local-volume': return h(AddLocalVolume)
+    case 'add-share': return h(ShareEditor, { key })
+    case 'shares': return part === 'edit' ? h(ShareEditor, { key, name }) : h(Storage, {})
     case 'quorum': return h(Quorum)
     default: return h(Missing, { what: 'page', name: place })
   }

@@ -1,5 +1,6 @@
 import { addVolume, quorumActions } from '../actions/cluster.js'
 import { addImage } from '../actions/images.js'
+import { addShare } from '../actions/shares.js'
 import { backendActions, removeVolume, resumeVolume } from '../actions/volumes.js'
 import { Page } from '../frame/page.js'
 import { h, together, useEffect, useState } from '../parts/element.js'
@@ -9,13 +10,14 @@ import { Sign } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { useCapacity } from '../state/capacity.js'
 import { complaintsOf } from '../state/complaints.js'
-import { carries, imageOf, isEmpty, pieces, unreadableName, volumesOf } from '../state/disks.js'
+import { carries, imageOf, isAvailable, isEmpty, pieces, unreadableName, unusedVolumesOf, volumesOf } from '../state/disks.js'
 import { refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { bytes, counted, outOf, percent } from '../words/numbers.js'
 import { ahead } from '../words/times.js'
 import { Images } from './images.js'
 import { History } from './load-history.js'
+import { Shares } from './shares.js'
 
 /** @param {{ volume?: string }} props volume: the one to show first */
 export function Storage({ volume }) {
@@ -25,21 +27,23 @@ export function Storage({ volume }) {
   const disks = [...cluster.disks.values()].sort((a, b) => a.lun - b.lun)
   const nodes = [...cluster.nodes.values()]
   const isReady = disks.length > 0
+  const isAdministrator = !refusal(session, 'administrator')
   const capacity = useCapacity()
   useEffect(() => { document.getElementById(`volume-${volume}`)?.scrollIntoView() }, [volume, isReady])
   return h(Page, {
     title: 'Storage', shell: 'apus disk list --extents',
-    actions: [[addVolume(session), ...backendActions(cluster, session), addImage(session)], quorumActions(cluster, session)],
+    actions: [[addVolume(session), ...backendActions(cluster, session), addImage(session), addShare(session)], quorumActions(cluster, session)],
   },
     h(Heading, {
       title: 'Storage', note: together(
         `${counted(volumes.length, 'volume')} on ${counted(disks.length, 'disk')}. `,
         'A VM disk needs enough contiguous free space.'),
     }),
-    volumes.map(volume => h(VolumeSection, {
+    [...volumes, ...unusedVolumesOf(cluster)].map(volume => h(VolumeSection, {
       key: volume.id, volume, nodes, fullAt: capacity.find(warning => warning.volume === volume.label)?.fullAt,
     })),
-    h(Images, { mayRemove: !refusal(session, 'administrator') }),
+    h(Images, { mayRemove: isAdministrator }),
+    h(Shares, { mayChange: isAdministrator }),
     h('section',
       h('h2.subhead', 'Disks'),
       disks.length === 0 ? h('p.quiet', 'No disks were found.') : h('table',
@@ -47,7 +51,7 @@ export function Storage({ volume }) {
           h('th.number', 'LUN'), h('th', 'Content'), h('th.number', 'Size'), h('th.less', 'ID'),
           nodes.map(node => h('th.who', { key: node.name }, node.name)), h('td.less'))),
         h('tbody', disks.map(disk =>
-          h(DiskRow, { key: disk.id, disk, nodes, canTake: isEmpty(disk) && !disk.backend && !refusal(session, 'administrator') }))))))
+          h(DiskRow, { key: disk.id, disk, nodes, canTake: isAdministrator && isAvailable(disk) && (isEmpty(disk) || disk.volumeState === 'unused') }))))))
 }
 
 /** @param {{ disk: SharedDiskStatus, nodes: NodeStatus[], canTake: boolean }} props canTake: whether it can be made a volume */
@@ -85,6 +89,8 @@ const VolumeSection = ({ volume: { label, disk, usedPart, largestFree }, nodes, 
       fullAt && `. Full ${ahead(fullAt)} at the current growth rate`),
     h('p', `Largest contiguous free space: ${bytes(largestFree)}`),
     disk.pendingDiscardByteCount !== undefined && h('p', `Being returned to Ceph: ${bytes(disk.pendingDiscardByteCount)}`)),
+  disk.grownByteCount && disk.volumeState !== 'unused'
+    && h('p.note', `The ${disk.backend ? 'disk' : 'LUN'} has grown to ${bytes(disk.grownByteCount)}. Grow the volume to use the new space.`),
   h(BackendProblems, { label }),
   h('div.extents', gathered(pieces(disk), disk.byteCount).map(piece => h(Piece, { key: piece.byteOffset, piece }))),
   h('p.ruler', ruler.map(part => h('span', { key: part }, bytes(disk.byteCount * part)))),

@@ -1,8 +1,9 @@
 import { h, together, useState } from '../parts/element.js'
-import { TextField } from '../parts/fields.js'
-import { pageOf } from '../state/address.js'
-import { route } from '../state/calls.js'
-import { volumesOf } from '../state/disks.js'
+import { ChoiceField, TextField } from '../parts/fields.js'
+import { pageOf, useAddress } from '../state/address.js'
+import { route, useAnswer } from '../state/calls.js'
+import { unusedDiskOptions } from '../state/devices.js'
+import { unusedVolumesOf } from '../state/disks.js'
 import { order } from '../state/orders.js'
 import { useCluster } from '../state/store.js'
 import { Close, Problem, Wizard, useStep } from './wizard.js'
@@ -28,13 +29,25 @@ export const CephFields = ({ access, set, keyHint }) => together(
 /** Creates or attaches a volume in a directory, in a file or on a block device. */
 export function AddLocalVolume() {
   const isSingle = useCluster().nodes.size <= 1
-  const [path, setPath] = useState('')
+  const [path, setPath] = useState(useAddress().query.get('path') ?? '')
+  /** @type {Answer<NodeDevices>} */
+  const { answer: devices, problem } = useAnswer(isSingle ? route('node', 'devices') : undefined)
+  const disks = unusedDiskOptions(devices?.disks ?? [])
+  const isDisk = disks.some(([disk]) => disk === path)
   return h(BackendWizard, {
     title: 'Add local volume', kind: 'local', source: { path: path.trim() }, isReady: isSingle && path.trim().startsWith('/'),
     text: isSingle ? 'Only this node can access a local volume. You must drain and remove it before you add a node.'
       : 'A local volume needs a cluster of one node. Add a volume on Ceph or on a SAN instead.',
-    sizeHint: 'The size of a new volume. Leave it empty for a block device or an existing volume.',
-    fields: h(TextField, { label: 'Path', hint: 'The absolute path of an empty directory, a file or an empty block device.', value: path, set: setPath }),
+    sizeHint: isDisk ? undefined : 'The size of a new volume. Leave it empty for a block device or an existing volume.',
+    fields: together(
+      h(ChoiceField, {
+        label: 'Disk', value: isDisk ? path : '', set: setPath, options: [['', 'Directory, file or other device'], ...disks],
+        hint: isDisk ? 'The volume uses the whole disk.'
+          : problem ?? devices?.problem ?? (devices && disks.length === 0 ? 'This host has no unused disk.' : undefined),
+      }),
+      h(TextField, {
+        label: 'Path', hint: 'The absolute path of an empty directory, a file or an empty block device.', value: path, set: setPath,
+      })),
   })
 }
 
@@ -55,9 +68,12 @@ export function AddCephVolume() {
   })
 }
 
-/** @param {{ title: string, kind: string, source: object, isReady: boolean, text: string, sizeHint: string, fields: ReactNode }} props */
+/**
+ * @param {{ title: string, kind: string, source: object, isReady: boolean, text: string, sizeHint?: string, fields: ReactNode }} props
+ *   sizeHint: absent if the size is fixed
+ */
 function BackendWizard({ title, kind, source, isReady, text, sizeHint, fields }) {
-  const volumes = volumesOf(useCluster())
+  const unused = unusedVolumesOf(useCluster())
   const { work, goTo } = useStep()
   const [name, setName] = useState('')
   const [size, setSize] = useState('')
@@ -65,15 +81,15 @@ function BackendWizard({ title, kind, source, isReady, text, sizeHint, fields })
   const label = name.trim()
   const add = async () => {
     setProblem('')
-    const body = { ...source, label, byteCount: byteCountOf(size) }
+    const body = { ...source, label, byteCount: sizeHint ? byteCountOf(size) : undefined }
     if (await order(`Adding volume ${label}`, 'POST', route('disks', kind), body, { refused: setProblem })) goTo(2, label)
   }
-  const isUnused = volumes.find(volume => volume.label === work)?.disk.volumeState === 'unused'
+  const isUnused = unused.some(volume => volume.label === work)
   return h(Wizard, { title, cancel: pageOf('storage'), steps: [
     { title: 'Location and name', word: 'Add volume', next: add, isReady: isReady && label !== '', show: () => together(
       h('p', text),
       h('div.fields', fields,
-        h(TextField, { label: 'Size', hint: sizeHint, unit: 'GiB', value: size, set: setSize }),
+        sizeHint && h(TextField, { label: 'Size', hint: sizeHint, unit: 'GiB', value: size, set: setSize }),
         h(TextField, { label: 'Volume name', value: name, set: setName })),
       h(Problem, { text: problem })) },
     { title: 'Done', buttons: () => h(Close, { to: pageOf('storage') }), show: () => together(

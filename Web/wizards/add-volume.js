@@ -3,7 +3,7 @@ import { Option, TextField } from '../parts/fields.js'
 import { ask } from '../parts/question.js'
 import { pageOf, useAddress } from '../state/address.js'
 import { route } from '../state/calls.js'
-import { carries, isEmpty, isWitness, volumesOf } from '../state/disks.js'
+import { carries, isAvailable, isEmpty, volumesOf } from '../state/disks.js'
 import { order } from '../state/orders.js'
 import { useCluster } from '../state/store.js'
 import { bytes } from '../words/numbers.js'
@@ -15,8 +15,8 @@ export function AddVolume() {
   const { query } = useAddress()
   const { work, goTo } = useStep()
   const [id, setID] = useState(query.get('disk') ?? '')
-  const [label, setLabel] = useState(`csv${volumesOf(cluster).length + 1}`)
-  const free = [...cluster.disks.values()].filter(disk => !('clusterSharedVolume' in disk.content) && !isWitness(disk) && !disk.backend)
+  const [label, setLabel] = useState(freeLabel(cluster))
+  const free = [...cluster.disks.values()].filter(isAvailable)
   const disk = free.find(disk => disk.id === id) ?? free.find(isEmpty)
   const make = async () => {
     if (!disk || !isEmpty(disk) && !await mayDestroy(disk)) return
@@ -45,6 +45,14 @@ export function AddVolume() {
         h('p', h('a', { href: pageOf('create-machine') }, 'Create VM…'))) },
     ],
   })
+}
+
+/** @param {Cluster} cluster */
+function freeLabel(cluster) {
+  const labels = volumesOf(cluster).map(({ label }) => label)
+  let number = labels.length + 1
+  while (labels.includes(`csv${number}`)) number++
+  return `csv${number}`
 }
 
 /** @param {SharedDiskStatus} disk */

@@ -18,7 +18,7 @@ import { Problem, Wizard } from './wizard.js'
  */
 export function ChangeVolume({ name, action }) {
   const cluster = useCluster()
-  const volume = volumesOf(cluster).find(volume => volume.label === name && volume.disk.volumeState !== 'unused')
+  const volume = volumesOf(cluster).find(volume => volume.label === name)
   const unreadable = [...cluster.disks.values()].find(disk => unreadableName(disk) === name)
   if (unreadable && action === 'ceph') return h(CephSettings, { label: name, disk: unreadable })
   if (!volume) return h(Missing, { what: 'volume', name, isLoading: !cluster.status })

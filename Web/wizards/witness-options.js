@@ -1,7 +1,9 @@
 import { h, together, useState } from '../parts/element.js'
-import { Option } from '../parts/fields.js'
+import { Option, TextField } from '../parts/fields.js'
 import { isEmpty } from '../state/disks.js'
+import { useStore } from '../state/store.js'
 import { bytes } from '../words/numbers.js'
+import { ShareField } from './share-field.js'
 
 /**
  * @param {{ witness: string, setWitness: (witness: string) => void, disks: SharedDiskStatus[], isExplicit?: boolean }} props
@@ -9,6 +11,7 @@ import { bytes } from '../words/numbers.js'
  */
 export function WitnessOptions({ witness, setWitness, disks, isExplicit }) {
   const [path, setPath] = useState(witness.startsWith('share:') ? witness.slice('share:'.length) : '')
+  const isMember = useStore(state => Boolean(state.session?.cluster))
   const choices = [
     {
       choice: 'auto', title: 'Automatic (recommended)',
@@ -18,7 +21,7 @@ export function WitnessOptions({ witness, setWitness, disks, isExplicit }) {
       ({ choice: `disk:${id}`, title: `Disk LUN ${lun}`, note: `${bytes(byteCount)}, empty. ${id}` })),
     {
       choice: `share:${path}`, title: 'File share',
-      note: 'A directory that all nodes mount at the same path. The file server must not be a cluster node.',
+      note: 'A directory on an NFS or SMB share. The file server must not be a cluster node.',
     },
     { choice: 'none', title: 'None', note: 'With two nodes, VMs may not fail over. A larger cluster tolerates fewer failures.' },
   ]
@@ -29,9 +32,9 @@ export function WitnessOptions({ witness, setWitness, disks, isExplicit }) {
   return together(
     choices.slice(isExplicit ? 1 : 0).map(({ choice, title, note }) =>
       h(Option, { key: title, name: 'witness', isChosen: witness === choice, choose: () => setWitness(choice), note }, title)),
-    witness.startsWith('share:') && h('p.after', h('label',
-      'Directory path ',
-      h('input.input', { value: path, placeholder: '/mnt/witness', onChange: event => write(event.target.value) }))))
+    witness.startsWith('share:') && h('div.fields.after',
+      isMember && h(ShareField, { use: 'witness', value: path, onChange: write }),
+      h(TextField, { label: 'Directory path', value: path, set: write, attributes: { placeholder: '/mnt/witness' } })))
 }
 
 /**

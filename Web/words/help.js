@@ -60,6 +60,8 @@ export const helpSections = {
   'add-volume': 'first-cluster.md#4-create-a-volume',
   'add-ceph-volume': 'ceph.md#add-a-volume',
   'add-local-volume': 'volumes.md#choose-a-local-disk',
+  'add-share': 'nas.md#mount-a-share',
+  shares: 'nas.md#mount-a-share',
   networks: 'networks.md',
   'create-network': 'networks.md',
 
