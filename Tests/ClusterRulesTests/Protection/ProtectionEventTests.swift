@@ -162,9 +162,9 @@ struct ProtectionEventTests {
         let first = try run()
         #expect(status() == ProtectionStatus(.protected, newestAt: first.date))
         cluster.second += 3 * 86_400
-        #expect(try cluster.advance().map { $0.contains("lost: recent backup of vm1,") } == [true])
+        #expect(try cluster.advance().map { $0.contains("is unavailable: recent backup of vm1,") } == [true])
         let second = try run()
-        #expect(try cluster.advance().map { $0.contains("restored: recent backup of vm1,") } == [true])
+        #expect(try cluster.advance().map { $0.contains("is available: recent backup of vm1,") } == [true])
 
         try run(problem: "The repository is full.")
         #expect(status().state == .unprotected && status().newestAt == second.date)
