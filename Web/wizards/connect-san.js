@@ -1,4 +1,4 @@
-import { h, together, useState } from '../parts/element.js'
+import { h, together, useEffect, useRef, useState } from '../parts/element.js'
 import { Option, TextField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
@@ -49,6 +49,8 @@ function Login() {
   const [form, setForm] = useState({ portal: '', target: '', user: '', secret: '' })
   const [targets, setTargets] = useState(/** @type {string[]} */ ([]))
   const [state, setState] = useState(/** @type {{ busy?: string, done?: string, problem?: string }} */ ({}))
+  const status = useRef(/** @type {HTMLElement | null} */ (null))
+  useEffect(() => { if (state.busy || state.done) status.current?.scrollIntoView({ block: 'nearest' }) }, [state])
   const [portal, target, user] = [form.portal.trim(), form.target.trim(), form.user.trim()]
   /** @param {keyof form} key */
   const field = key => ({ value: form[key], set: (/** @type {string} */ value) => setForm(form => ({ ...form, [key]: value })) })
@@ -85,16 +87,16 @@ function Login() {
   }
   return h('div', { onKeyDown },
     h('p.quiet.after', 'On the storage array, give this initiator access to a LUN of 64 MiB for the witness, and to one or more LUNs for VMs.'),
-    h('div.fields',
+    h('div.fields.after',
       h(TextField, { label: 'Portal', hint: 'The address of the storage array, with an optional port.', ...field('portal') }),
       h('span'), h('div', h('button.button', { onClick: discover, disabled: !portal || Boolean(state.busy) }, 'Discover targets')),
       targets.length > 1 && together(h('span'), h('div', targets.map(name =>
         h(Option, { key: name, name: 'target', isChosen: name === target, choose: () => field('target').set(name) }, name)))),
       h(TextField, { label: 'Target', ...field('target') }),
-      h(TextField, { label: 'CHAP user', hint: 'Leave both empty if the target needs no authentication.', ...field('user') }),
+      h(TextField, { label: 'CHAP user', hint: 'Leave the user and secret empty if the target does not use CHAP.', ...field('user') }),
       h(TextField, { label: 'CHAP secret', ...field('secret'), attributes: { type: 'password', autoComplete: 'new-password' } }),
       h('span'), h('div', h('button.button', { onClick: connect, disabled: !portal || !target || Boolean(state.busy) }, 'Connect'))),
-    h('p.after', { role: 'status', className: state.busy && 'quiet' }, state.busy ?? state.done),
+    h('p.after', { ref: status, role: 'status', className: state.busy && 'quiet' }, state.busy ?? state.done),
     h(Problem, { text: state.problem }))
 }
 
