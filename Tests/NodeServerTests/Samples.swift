@@ -408,7 +408,7 @@ enum Samples {
         [SessionPass(node: n1, pass: Secret("p"))], ContinueSessionRequest(pass: Secret("p")),
         ChangePasswordRequest(password: Secret("p"), new: Secret("q")), evidence, [evidence], upload, history, [capacity],
         CapacityWarning(volume: nil, fullAt: moment), StartOutlook(warning: nil), StartOutlook(warning: "No node can start this VM."),
-        GuestPasswordRequest(password: Secret("p")), GuestPasswordHash(passwordHash: "$6$salt$hash"),
+        GuestPasswordRequest(password: Secret("p")), GuestPasswordHash(passwordHash: "$6$new$hash"),
         UploadRequest(fileName: "debian.iso", byteCount: 3, changedAt: moment), BinaryContent(Data([1, 2, 3])),
     ]
 
