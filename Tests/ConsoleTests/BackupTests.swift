@@ -75,8 +75,9 @@ extension ConsoleTests {
             try await withPlan(guest: .linux) { stage, browser in
                 try await stage.open("machines/web1/backups")
                 try await browser.click(.link, "Restore files")
-                try await browser.write("/syslinux.cfg", into: "Paths in the guest")
-                try await browser.write("/dev/sda1", into: "File system")
+                try await browser.see("syslinux.cfg", within: .seconds(300))
+                try await browser.click(.checkbox, "Select syslinux.cfg")
+                try await browser.picture("browse a backup")
                 try await browser.click(.button, "Restore files")
                 try await browser.see("Download syslinux.cfg", within: .seconds(300))
                 let content: String = try await browser.value("fetch(document.querySelector('a[download]').href).then(r => r.text())")
@@ -85,6 +86,8 @@ extension ConsoleTests {
                 #expect(try await client.tasks().first { $0.title == "Restoring files of web1" }?.requestedBy == "anna")
                 let events = try await client.call(Endpoints.events, 0)
                 #expect(events.contains { $0.sentence.contains("was started by anna") })
+                let records = try await client.call(Endpoints.auditLog, body: AuditQuery(text: "anna web1 directory", limit: 10)).records
+                #expect(records.contains { $0.action == "List a directory in a backup" })
 
                 try await browser.click(.checkbox, "Save to a directory on the node")
                 try await browser.write(folder + "/files", into: "Target directory")
@@ -108,7 +111,7 @@ extension ConsoleTests {
                 try await browser.see("nightly (\(repository))")
                 try await browser.click(.button, "Back up")
                 try await awaitTask("Backing up web1")
-                try await stage.open("machines/web1/restore")
+                try await browser.click(.link, "Restore from backup…")
                 try await browser.click(.checkbox, "Restore in place")
                 try await browser.write("web1", into: "Type")
                 try await browser.picture("restore in place")
@@ -116,10 +119,13 @@ extension ConsoleTests {
                 try await awaitTask("Restoring web1 in place")
                 let replaced = try #require(await client.call(Endpoints.deletedMachines).first)
                 #expect(replaced.deletedBy == "anna")
+                #expect(try await client.machine(VMName(unchecked: "web1")).state == .running)
+                try await stage.open("deleted-machines")
+                try await browser.see(row: "web1", "replaced by a restore")
                 try await client.call(Endpoints.discardMachine, replaced.definition.id)
-                try await client.call(Endpoints.startMachine, VMName(unchecked: "web1"))
                 try await stage.open("audit")
-                try await browser.see(row: "Restoring web1 in place", "anna")
+                try await browser.see(row: "Restoring web1 in place", "VM web1", "anna")
+                try await browser.see(row: "Permanently deleting a VM", "deleted VM web1")
             }
         }
 

@@ -20,6 +20,8 @@ export function copyActions(machine, session) {
   return [
     { label: 'Take snapshot…', run: () => takeSnapshot(machine), reason: machineRefusal(session, 'operator') ?? isLocked ?? hasNone ?? isThick },
     { label: 'Back up…', run: () => backUp(name, session), reason: refusal(session, 'operator') ?? hasNone },
+    { label: 'Restore from backup…', to: pageOf('machines', name, 'restore'), reason: refusal(session, 'administrator') },
+    { label: 'Restore files…', to: pageOf('machines', name, 'restore-files'), reason: refusal(session, 'administrator') },
     { label: 'Export to files…', run: () => exportToFiles(name), reason: refusal(session, 'administrator') ?? hasNone },
     { label: 'Move disks…', to: pageOf('machines', name, 'move-disks'), reason: refusal(session, 'operator') ?? hasNone },
     { label: 'Convert disks…', to: pageOf('machines', name, 'convert-disks'), reason: refusal(session, 'operator') ?? hasNone },

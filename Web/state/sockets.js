@@ -5,7 +5,7 @@ import { renewSession } from './session.js'
 const moved = 4001
 const pauseBeforeRetry = 2000
 
-/** @param {string} name @param {'screen' | 'serial'} what */
+/** @param {string} name @param {'screen' | 'screen-preview' | 'serial'} what */
 export const socketOf = (name, what) =>
   `${location.protocol === 'https:' ? 'wss' : 'ws'}://${location.host}/v1/machines/${encodeURIComponent(name)}/${what}`
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { canSave, newPlanForm, planFormOf, planProblems, planRequestOf } from '../state/backup-plan.js'
-import { guestPaths, isOfOtherMachine } from '../state/backups.js'
+import { guestPaths, isOfOtherMachine, locationsOf, repeatedName } from '../state/backups.js'
 import { retentionOf, scheduleOf } from '../words/backups.js'
 
 const plan = {
@@ -88,4 +88,19 @@ test('A backup belongs to a different VM only if both UUIDs are known and differ
 
 test('Guest paths are split at line breaks only', () => {
   assert.deepEqual(guestPaths('/etc/nginx\r\n\n C:\\Program Files\\a, b \n/etc/nginx'), ['/etc/nginx', 'C:\\Program Files\\a, b'])
+})
+
+test('a backup offers the directory tree or the drives of its guest, and the other file systems', () => {
+  const starts = (...systems) => locationsOf(systems.map(([device, mountPoint]) => ({ device, type: 'ntfs', mountPoint })))
+    .map(({ root, fileSystem = 'guest' }) => `${fileSystem} ${root}`)
+  assert.deepEqual(starts(['/dev/sda1', '/']), ['guest /'])
+  assert.deepEqual(starts(['/dev/sda1', '/'], ['/dev/sdb1']), ['guest /', '/dev/sda1 /', '/dev/sdb1 /'])
+  assert.deepEqual(starts(['/dev/sda1'], ['/dev/sda2', 'D:'], ['/dev/sda3', 'C:']), ['guest C:/', 'guest D:/', '/dev/sda1 /'])
+  assert.deepEqual(starts(['/dev/sda1']), ['/dev/sda1 /'])
+})
+
+test('paths with the same last name cannot be restored together', () => {
+  assert.equal(repeatedName(['/etc/a/config', '/etc/b', '/srv/config/']), 'config')
+  assert.equal(repeatedName(['C:\\Users\\anna', 'D:/anna']), 'anna')
+  assert.equal(repeatedName(['/a\\b', '/b']), undefined)
 })

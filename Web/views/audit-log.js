@@ -6,6 +6,7 @@ import { route, useAnswer } from '../state/calls.js'
 import { moment } from '../words/times.js'
 
 const limit = 200
+const wrapped = { style: { overflowWrap: 'anywhere', whiteSpace: 'normal' } }
 
 /** Who changed something or read guest data. A search reads the logs of all nodes, so it runs only on request. */
 export function AuditLog() {
@@ -17,14 +18,15 @@ export function AuditLog() {
     h(Heading, { title: 'Audit log', note: 'Requests that changed something, or that read guest data or secrets.' }),
     h('form.toolbar', { onSubmit: event => { event.preventDefault(); setSearch({ text: typed }) } },
       h('input.input', {
-        type: 'search', placeholder: 'User, VM, address or action', 'aria-label': 'Filter', value: typed, onChange: event => setTyped(event.target.value),
+        type: 'search', placeholder: 'User, object, address or action', 'aria-label': 'Filter', value: typed, onChange: event => setTyped(event.target.value),
       }),
       h('button.button', 'Search')),
     problem && h('p.bad', { role: 'alert' }, problem),
     h(WarningList, { warnings: answer?.warnings }),
-    answer?.records.length ? h('table', heads({ Action: '', Time: '', User: '', Node: 'less', Result: '' }),
+    answer?.records.length ? h('table', heads({ Action: '', Object: '', Time: '', User: '', Node: 'less', Result: '' }),
       h('tbody', answer.records.map((record, index) => h('tr', { key: index },
-        h('td', { style: { overflowWrap: 'anywhere', whiteSpace: 'normal' } }, h('bdi', record.action), h('p.small.quiet', record.request)),
+        h('td', wrapped, h('bdi', record.action), h('p.small.quiet', record.request)),
+        h('td', wrapped, h('bdi', record.object ?? '-')),
         h('td', { title: record.time }, moment(record.time)),
         h('td', record.user, h('p.small.quiet', record.address)),
         h('td.less', record.node),

@@ -1,5 +1,5 @@
 import { Page } from '../frame/page.js'
-import { h, together, useState } from '../parts/element.js'
+import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf, withQuery } from '../state/address.js'
@@ -9,9 +9,6 @@ import { refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { backupTime, shortID } from '../words/backups.js'
 import { bad, warning } from '../words/conditions.js'
-import { counted } from '../words/numbers.js'
-
-const rowsOnMachinePage = 10
 
 /**
  * The address of the form that restores or verifies a backup.
@@ -22,13 +19,7 @@ const rowsOnMachinePage = 10
 export const restorePage = (name, form, { id }) => withQuery(pageOf('machines', name, form), new URLSearchParams({ id }))
 
 /**
- * The newest backups of a VM, as a section of its page.
- * @param {{ name: string }} props
- */
-export const RecentBackups = ({ name }) => h('section', h('h2.subhead', 'Backups'), h(BackupList, { name, limit: rowsOnMachinePage }))
-
-/**
- * The page with all backups of an existing or a deleted VM.
+ * The page with all backups of a deleted VM.
  * @param {{ name: string }} props
  */
 export const MachineBackups = ({ name }) => h(Page, { title: `Backups of ${name}`, actions: [], shell: `apus backup list ${name}` },
@@ -36,9 +27,9 @@ export const MachineBackups = ({ name }) => h(Page, { title: `Backups of ${name}
 
 /**
  * Listing backups opens every repository, so the list is not polled. It reloads when the cluster reports a new backup of the VM.
- * @param {{ name: string, limit?: number }} props
+ * @param {{ name: string }} props
  */
-function BackupList({ name, limit = Infinity }) {
+export function BackupList({ name }) {
   const machine = useCluster().machines.get(name)
   const mayRestore = useStore(state => !refusal(state.session, 'administrator'))
   const [retries, setRetries] = useState(0)
@@ -52,11 +43,8 @@ function BackupList({ name, limit = Infinity }) {
   if (repositories.answer?.length === 0) return h('p.quiet', 'The cluster has no backup repository.')
   if (!backups) return h('p.quiet', 'Loading…')
   if (backups.length === 0) return h('p.quiet', `There are no backups of ${name}.`)
-  return together(
-    h('table', heads({ Created: '', Plan: 'less', ID: 'less', Notes: '', '': '' }),
-      h('tbody', backups.slice(0, limit).map(backup =>
-        h(BackupRow, { key: `${backup.repository} ${backup.id}`, name, backup, machine, mayRestore })))),
-    backups.length > limit && h('p', h('a', { href: pageOf('machines', name, 'backups') }, `Show all ${counted(backups.length, 'backup')}`)))
+  return h('table', heads({ Created: '', Plan: 'less', ID: 'less', Notes: '', '': '' }),
+    h('tbody', backups.map(backup => h(BackupRow, { key: `${backup.repository} ${backup.id}`, name, backup, machine, mayRestore }))))
 }
 
 /** @param {{ name: string, backup: KeptBackup, machine?: VMStatus, mayRestore: boolean }} props machine: absent for a deleted VM */

@@ -11,7 +11,7 @@ import { useCluster, useStore } from '../state/store.js'
 import { machineCondition } from '../words/conditions.js'
 import { counted, mebibytes } from '../words/numbers.js'
 import { History } from './load-history.js'
-import { MachineBackups, RecentBackups } from './machine-backups.js'
+import { BackupList, MachineBackups } from './machine-backups.js'
 import { MachineHardware } from './machine-hardware.js'
 import { NextStart, PendingRequests } from './machine-parts.js'
 import { MachineSummary, RecentEvents } from './machine-summary.js'
@@ -30,7 +30,7 @@ import { Snapshots } from './snapshots.js'
 const snapshots = { part: 'snapshots', title: 'Snapshots', show: machine => h('section', h('h2.subhead', 'Snapshots'), h(Snapshots, { machine })) }
 
 /** @type {Tab} */
-const backups = { part: 'backups', title: 'Backups', show: machine => h(RecentBackups, { name: nameOf(machine) }) }
+const backups = { part: 'backups', title: 'Backups', show: machine => h(BackupList, { name: nameOf(machine) }) }
 
 /** @type {Tab} */
 const migrations = { part: 'migrations', title: 'Migrations', show: machine => h(MoveHistory, { machine }) }

@@ -7,7 +7,7 @@ import { keepOpen, socketOf } from '../state/sockets.js'
 /**
  * The screen of a machine. It stays when the machine moves to another node.
  * @param {{ name: string, isViewOnly?: boolean, isActualSize?: boolean, take?: (screen: RFB | undefined) => void }} props
- *   take: given the connection while there is one
+ *   take: given the connection while there is one. Without it, the screen is a preview, for which the server accepts no input.
  */
 export function Screen({ name, isViewOnly = false, isActualSize = false, take }) {
   const place = useRef(/** @type {HTMLElement | null} */ (null))
@@ -21,9 +21,10 @@ export function Screen({ name, isViewOnly = false, isActualSize = false, take })
     const end = keepOpen(async () => {
       const noVNC = await import('/lib/novnc/core/rfb.js').catch(() => { end(); setFailure('download') })
       if (!noVNC || !place.current) return
-      const socket = new WebSocket(socketOf(name, 'screen'))
+      const socket = new WebSocket(socketOf(name, take ? 'screen' : 'screen-preview'))
       const ended = new Promise(resolve => socket.addEventListener('close', event => resolve(event.code)))
       const opened = screen = new noVNC.default(place.current, socket, { shared: true })
+      opened.viewOnly = !take
       opened.background = 'transparent'
       opened.addEventListener('connect', () => {
         rfb.current = opened

@@ -1,8 +1,8 @@
-import { h, together, useState } from '../parts/element.js'
+import { h, together, useEffect, useRef, useState } from '../parts/element.js'
 import { CheckField, TextField } from '../parts/fields.js'
 import { WarningList } from '../parts/lists.js'
 import { go, pageOf } from '../state/address.js'
-import { guestPaths, isOfOtherMachine } from '../state/backups.js'
+import { guestPaths, isOfOtherMachine, repeatedName } from '../state/backups.js'
 import { route, useAnswer } from '../state/calls.js'
 import { freeName } from '../state/machines.js'
 import { order } from '../state/orders.js'
@@ -13,6 +13,7 @@ import { restorePage } from '../views/machine-backups.js'
 import { backupTime, shortID } from '../words/backups.js'
 import { bytes } from '../words/numbers.js'
 import { clock } from '../words/times.js'
+import { BackupBrowser } from './backup-browser.js'
 import { nameProblem } from './machine-hardware.js'
 import { VolumeField } from './volume-field.js'
 import { Close, Problem, Wizard } from './wizard.js'
@@ -38,10 +39,12 @@ export function RestoreVM({ name, id }) {
   const { answer: backup, problem } = useSelectedBackup({ name, id })
   const [typedName, setTypedName] = useState(/** @type {string | undefined} */ (undefined))
   const [volume, setVolume] = useState('')
-  const [start, setStart] = useState(false)
+  const [chosenStart, setStart] = useState(/** @type {boolean | undefined} */ (undefined))
   const [error, setError] = useState('')
   const [isInPlace, setInPlace] = useState(false)
   const [confirmation, setConfirmation] = useState('')
+  // A restore in place powers the VM off, so it starts the VM again by default, as the CLI does.
+  const start = chosenStart ?? isInPlace
   const newName = typedName ?? (cluster.machines.has(name) ? freeName(`${name}-restored`, cluster) : name)
   const invalidName = nameProblem(newName, cluster)
   const warnings = useRestoreWarnings(backup, invalidName || isInPlace ? '' : newName)
@@ -91,17 +94,17 @@ export function RestoreFiles({ name, id }) {
   const { answer: backup, problem } = useSelectedBackup({ name, id })
   const [paths, setPaths] = useState('')
   const [folder, setFolder] = useState('')
-  const [fileSystem, setFileSystem] = useState('')
+  const [fileSystem, setFileSystem] = useState(/** @type {string | undefined} */ (undefined))
   const [isRunning, setRunning] = useState(false)
   const [usesDirectory, setUsesDirectory] = useState(false)
   const [savedIn, setSavedIn] = useState('')
   const [error, setError] = useState('')
+  const selected = guestPaths(paths)
+  const repeated = repeatedName(selected)
   const restore = backup && (async () => {
     setError('')
     setRunning(true)
-    const request = {
-      machine: name, id: backup.id, paths: guestPaths(paths), folder: usesDirectory ? folder.trim() : undefined, fileSystem: fileSystem.trim() || undefined,
-    }
+    const request = { machine: name, id: backup.id, paths: selected, folder: usesDirectory ? folder.trim() : undefined, fileSystem }
     const path = usesDirectory ? route('cluster', 'backups', 'restore-files') : route('restored-files')
     const done = await order(`Restoring files of ${name}`, 'POST', path, request, { refused: setError, again: restorePage(name, 'restore-files', backup) })
     if (done && request.folder) setSavedIn(request.folder)
@@ -112,25 +115,23 @@ export function RestoreFiles({ name, id }) {
     show: () => h('p', { role: 'status' }, `The files from the backup of ${backupTime(backup)} are in `, h('code', savedIn), ` on ${node}.`),
   } : {
     title: 'Restore files', word: 'Restore files', next: restore,
-    isReady: guestPaths(paths).length > 0 && (!usesDirectory || folder.trim().startsWith('/')),
+    isReady: selected.length > 0 && repeated === undefined && (!usesDirectory || folder.trim().startsWith('/')),
     show: () => together(
       h(SelectedBackup, { name, backup, problem }),
-      backup && h(CheckField, {
-        label: 'Save to a directory on the node', hint: 'Otherwise you download the files.', isOn: usesDirectory, set: setUsesDirectory,
-      }),
-      backup && h('div.fields',
-        h(TextField, {
-          label: 'Paths in the guest', hint: 'One absolute path per line, such as /etc/nginx or C:\\Users\\anna.', tag: 'textarea',
-          value: paths, set: setPaths, attributes: { autoFocus: true, rows: 4 },
-        }),
-        usesDirectory && h(TextField, {
+      backup && together(
+        h(BackupBrowser, { name, id: backup.id, selected, select: paths => setPaths(paths.join('\n')), setFileSystem }),
+        h('div.fields', h(TextField, {
+          label: 'Selected paths', tag: 'textarea', value: paths, set: setPaths, attributes: { rows: 3, 'aria-invalid': repeated !== undefined },
+          hint: repeated === undefined ? 'Select files and directories above, or enter one absolute path per line.'
+            : `Two paths have the name "${repeated}". Restore them separately, or select a directory that contains them.`,
+        })),
+        h('div.after', h(CheckField, {
+          label: 'Save to a directory on the node', hint: 'Otherwise you download the files.', isOn: usesDirectory, set: setUsesDirectory,
+        })),
+        usesDirectory && h('div.fields', h(TextField, {
           label: 'Target directory', hint: `An absolute path on ${node}. The directory must be empty or not exist yet.`,
           value: folder, set: setFolder, attributes: { placeholder: `/var/tmp/${name}` },
-        }),
-        h(TextField, {
-          label: 'File system', hint: 'Optional, such as /dev/sdb1. By default, the file systems that the guest mounts are used.',
-          value: fileSystem, set: setFileSystem,
-        })),
+        }))),
       isRunning && h('p.after', { role: 'status' }, 'The files are being restored. You can leave this page and return later.'),
       h(Problem, { text: error }),
       h(Downloads, { name })),
@@ -144,8 +145,11 @@ export function RestoreFiles({ name, id }) {
 function Downloads({ name }) {
   /** @type {Answer<PreparedDownload[]>} */
   const { answer = [], problem } = useAnswer(route('restored-files'), finishedTasksKey(useCluster(), name))
-  return h('div', { 'aria-live': 'polite' }, h(Problem, { text: problem }),
-    answer.filter(({ machine }) => machine === name).map(({ id, fileName, byteCount, expiresAt }) => h('p.after', { key: id },
+  const downloads = answer.filter(({ machine }) => machine === name)
+  const element = useRef(/** @type {HTMLElement | null} */ (null))
+  useEffect(() => { if (downloads.length) element.current?.scrollIntoView({ block: 'nearest' }) }, [downloads[0]?.id])
+  return h('div', { ref: element, 'aria-live': 'polite' }, h(Problem, { text: problem }),
+    downloads.map(({ id, fileName, byteCount, expiresAt }) => h('p.after', { key: id },
       h('a.button', { href: route('restored-files', id), download: fileName }, `Download ${fileName}`),
       h('small.quiet', ` ${bytes(byteCount)}, available until ${clock(expiresAt)}`))))
 }

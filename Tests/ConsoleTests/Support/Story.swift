@@ -27,12 +27,13 @@ func story(
             "/v1/session - Failed to load resource: the server responded with a status of 401",
             // A VM can stop while its page connects to the screen. The browser logs the refusal.
             "/screen' failed: Error during WebSocket handshake: Unexpected response code: 409",
+            "/screen-preview' failed: Error during WebSocket handshake: Unexpected response code: 409",
             // If it stops during the handshake, the node closes the connection instead.
             "Failed when connecting: Connection closed (code: 1000, reason: The VM was stopped.)",
         ]
     var lines = try await browser.complaints()
     // noVNC repeats each failed WebSocket, whose own line has the cause. Any other failure of noVNC fails the test.
-    for line in lines where line.contains("/screen' failed") {
+    for line in lines where line.contains(/\/screen(-preview)?' failed/) {
         let repetition = lines.firstIndex { $0.contains("Failed when connecting: Connection closed (code: 1006)") }
         if let repetition { lines.remove(at: repetition) }
     }
