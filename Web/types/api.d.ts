@@ -31,9 +31,31 @@ interface AuditReport {
   warnings: string[]  // Why records can be missing.
 }
 
+interface BackupFile {
+  byteCount?: number  // The size of a regular file.
+  kind: 'file' | 'directory' | 'link' | 'other'  // The type. Devices, sockets and unreadable entries are `other`, and cannot be restored separately.
+  modifiedAt?: string  // When the content was last changed.
+  name: string  // The name, for display. Bytes that are not UTF-8 appear as U+FFFD.
+  path: string  // The path for listings and restores. It is a percent-encoded file:// URL if plain text could change it.
+  target?: string  // The target of a symbolic link, for display.
+}
+
+interface BackupFileSystem {
+  device: string  // The device, such as /dev/sda1. Use it as `fileSystem` in requests.
+  mountPoint?: string  // The mount point or drive in the guest, such as /var or C:. Absent if it is unknown.
+  type: string  // The type, such as ext4 or ntfs.
+}
+
 interface BackupKey {
   key: string
   repositories?: Record<string, string>  // Keys of the repositories that use a different key, by location.
+}
+
+interface BackupListing {
+  entries: BackupFile[]  // The entries, sorted by name.
+  fileSystem?: string  // The file system that contains the paths. Absent for the file systems that the guest mounts.
+  fileSystems: BackupFileSystem[]  // All file systems in the backup.
+  totalCount: number  // The number of entries in the directory that match the filter.
 }
 
 interface BackupPlan {
@@ -403,6 +425,15 @@ interface KeptReport {
   nodes: string[]
   sentence: string  // One-line summary of the result.
   verdict: Verdict
+}
+
+interface ListBackupFilesRequest {
+  fileSystem?: string  // The file system that contains the path, such as /dev/sdb1. Absent for the file systems that the guest mounts, or for the first file system if the disks have no single operating system.
+  filter?: string  // Text that each name must contain. The comparison ignores the case of ASCII letters.
+  id?: string  // A backup ID, or at least 8 characters of it. Absent for the newest backup. A complete ID is the fastest.
+  machine: string  // The current or a former name of the VM.
+  offset?: number  // The number of entries to skip.
+  path?: string  // The directory in the guest, such as /etc or C:\Users. Absent for the root directory.
 }
 
 type LoadFigure = 'cpu' | 'memory' | 'disks' | 'network' | 'room'

@@ -33,8 +33,8 @@ export function BackupBrowser({ name, id, selected, select, setFileSystem }) {
     setView({ parents, filter: '', offset: 0 })
     setTypedFilter('')
   }
-  /** The clicked button disappears, so the focus moves to the path. @param {BackupFile[]} parents */
-  const navigate = parents => { open(parents); crumbs.current?.focus() }
+  // The clicked button disappears, so the focus moves to the path.
+  const navigate = (/** @type {BackupFile[]} */ parents) => { open(parents); crumbs.current?.focus() }
   /** @param {string} value */
   const setLocation = value => {
     // A restore reads from one file system, or from all that the guest mounts.
