@@ -1,6 +1,7 @@
 import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf, withQuery } from '../state/address.js'
 import { isOfOtherMachine } from '../state/backups.js'
@@ -39,7 +40,7 @@ export function BackupList({ name }) {
   /** @type {Answer<KeptBackup[]>} */
   const { answer: backups, problem = repositories.problem } =
     useSlowAnswer(repositories.answer?.length ? route('machines', name, 'backups') : undefined, version)
-  if (problem) return h('p', h('bdi', problem), ' ', h('button.button.is-slim', { onClick: () => setRetries(retries + 1) }, 'Retry'))
+  if (problem) return h('p', linked(problem), ' ', h('button.button.is-slim', { onClick: () => setRetries(retries + 1) }, 'Retry'))
   if (repositories.answer?.length === 0) return h('p.quiet', 'The cluster has no backup repository.')
   if (!backups) return h('p.quiet', 'Loading…')
   if (backups.length === 0) return h('p.quiet', `There are no backups of ${name}.`)

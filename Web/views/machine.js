@@ -2,6 +2,7 @@ import { machineActions } from '../actions/machines.js'
 import { Page } from '../frame/page.js'
 import { h, together } from '../parts/element.js'
 import { Heading } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { Tabs } from '../parts/tabs.js'
 import { Tags } from '../parts/tags.js'
 import { pageOf } from '../state/address.js'
@@ -74,7 +75,7 @@ export function Machine({ name, part }) {
     h(Heading, { title: name, is, note: `${where}. ${counted(definition.vcpus, 'vCPU')}, ${mebibytes(definition.memoryMiB)} of memory.` },
       isTemplate(machine) && !refusal(session, 'operator')
         && h('a.button.is-primary', { href: pageOf('machines', name, 'deploy') }, 'Deploy VMs…')),
-    note && h('p.note', { className: is.tone }, h('bdi', note)),
+    note && h('p.note', { className: is.tone }, linked(note)),
     (definition.description || definition.tags) && h('p.about',
       definition.description && h('bdi', definition.description), h(Tags, { tags: definition.tags ?? [] })),
     h(Tabs, {

@@ -5,7 +5,7 @@ import { useNow } from '../parts/now.js'
 import { Icon } from '../parts/sign.js'
 import { locationsOf } from '../state/backups.js'
 import { route, useAnswer } from '../state/calls.js'
-import { bytes } from '../words/numbers.js'
+import { bytes, counted } from '../words/numbers.js'
 import { moment } from '../words/times.js'
 import { Problem } from './wizard.js'
 
@@ -57,6 +57,8 @@ export function BackupBrowser({ name, id, selected, select, setFileSystem }) {
         h('input.input', {
           type: 'search', placeholder: 'Filter by name, then Enter', 'aria-label': 'Filter by name', value: typedFilter,
           onChange: event => {
+            // A filter is not an entry that the wizard must ask about before it is left.
+            event.stopPropagation()
             setTypedFilter(event.target.value)
             if (!event.target.value) open(parents)
           },
@@ -111,7 +113,7 @@ function Entry({ entry, isSelected, toggle, enter }) {
       kind === 'directory' || kind === 'link' ? h('button', { onClick: () => enter(entry) }, h('bdi', name)) : h('bdi', name),
       target !== undefined && h('small.quiet', ' link to ', h('bdi', target)),
       kind === 'other' && h('small.quiet', ' special or unreadable file')),
-    h('td.number', byteCount !== undefined && bytes(byteCount)),
+    h('td.number', byteCount !== undefined && (byteCount < 1024 ? counted(byteCount, 'byte') : bytes(byteCount))),
     h('td.less', { title: modifiedAt }, modifiedAt && moment(modifiedAt)))
 }
 

@@ -2,6 +2,7 @@ import { h, together, useState } from '../parts/element.js'
 import { CheckField, ChoiceField, TextField } from '../parts/fields.js'
 import { isOnServer, prunes, takesLogin, usesProxy, usesS3 } from '../state/backup-plan.js'
 import { intervalText, retentionPeriods } from '../words/backups.js'
+import { ShareField } from './share-field.js'
 
 /** @typedef {import('../state/backup-plan.js').PlanForm} PlanForm */
 /**
@@ -48,6 +49,7 @@ function RepositoryFields({ form, set, problems, isNew }) {
 export function AccessFields({ form, set, problems }) {
   const isS3 = usesS3(form)
   return together(
+    h(ShareField, { use: 'backups', value: form.repository, onChange: repository => set({ repository }) }),
     h(TextField, {
       label: 'Repository', value: form.repository, set: repository => set({ repository }),
       hint: problems.repository ?? 'A directory that all nodes mount, rest:https://HOST/PATH, s3:https://HOST/BUCKET or sftp:USER@HOST:/PATH.',
