@@ -178,7 +178,13 @@ actor BackupVerifier: NodeComponent {
         } while ContinuousClock.now < end
         let ports = doors.keys.sorted().map(String.init).joined(separator: ", ")
         let asked =
-            (request.port == nil ? "Neither the guest agent nor any of the ports \(ports) responded" : "Port \(ports) did not respond")
+            if ports.isEmpty {
+                "The guest agent did not respond"
+            } else if request.port == nil {
+                "Neither the guest agent nor any of the ports \(ports) responded"
+            } else {
+                "Port \(ports) did not respond"
+            }
         return (
             nil,
             "\(asked) within \(seconds) s. Check the screenshot: apus backup verify \(request.machine) --last --screen "
