@@ -60,7 +60,8 @@ export function Palette({ close }) {
       event.preventDefault()
     } },
     h('input.input', {
-      type: 'search', role: 'combobox', value: text, autoComplete: 'off', placeholder: 'VM, node, IP address, tag, volume, network, image, page or action',
+      type: 'search', role: 'combobox', value: text, autoComplete: 'off',
+      placeholder: 'VM, node, IP address, tag, volume, network, image, page or action',
       'aria-label': 'Search or run a command', 'aria-expanded': true, 'aria-controls': list,
       'aria-activedescendant': hits[chosen] && `${list}-${chosen}`,
       onChange: event => { setText(event.target.value); setAt(0) },
