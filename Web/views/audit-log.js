@@ -6,7 +6,6 @@ import { route, useAnswer } from '../state/calls.js'
 import { moment } from '../words/times.js'
 
 const limit = 200
-const wrapped = { style: { overflowWrap: 'anywhere', whiteSpace: 'normal' } }
 
 /** Who changed something or read guest data. A search reads the logs of all nodes, so it runs only on request. */
 export function AuditLog() {
@@ -23,10 +22,10 @@ export function AuditLog() {
       h('button.button', 'Search')),
     problem && h('p.bad', { role: 'alert' }, problem),
     h(WarningList, { warnings: answer?.warnings }),
-    answer?.records.length ? h('table', heads({ Action: '', Object: '', Time: '', User: '', Node: 'less', Result: '' }),
+    answer?.records.length ? h('table', heads({ 'Action and object': '', Time: '', User: '', Node: 'less', Result: '' }),
       h('tbody', answer.records.map((record, index) => h('tr', { key: index },
-        h('td', wrapped, h('bdi', record.action), h('p.small.quiet', record.request)),
-        h('td', wrapped, h('bdi', record.object ?? '-')),
+        h('td', { style: { overflowWrap: 'anywhere', whiteSpace: 'normal' } },
+          h('bdi', record.action), record.object && h('p', h('b', h('bdi', record.object))), h('p.small.quiet.less', record.request)),
         h('td', { title: record.time }, moment(record.time)),
         h('td', record.user, h('p.small.quiet', record.address)),
         h('td.less', record.node),
