@@ -130,7 +130,8 @@ function find(text, cluster, session, images = [], networks = []) {
   const machines = !wanted ? []
     : search(wanted, sortedMachines(cluster), nameOf, addressesOf, ({ machine }) => machine.definition.description).slice(0, shownOfEach)
   const seesCluster = Boolean(wanted && session?.cluster && !session.seesSomeMachines)
-  const networkNames = search(wanted, networks, ({ network }) => network.name, () => [], ({ network }) => network.note).map(({ network }) => network.name)
+  const networkNames = search(wanted, networks, ({ network }) => network.name, () => [], ({ network }) => network.note)
+    .map(({ network }) => network.name)
   const commands = [...offered(), ...wanted && session?.cluster ? globalActions(cluster, session) : []]
     .filter((action, index, all) => !action.reason && fits(action.label) && all.findIndex(({ label }) => label === action.label) === index)
   /** @param {string} group @param {string} icon @param {string[]} names @param {(name: string) => string} page @returns {Hit[]} */
@@ -143,7 +144,8 @@ function find(text, cluster, session, images = [], networks = []) {
       place('VMs', nameOf(machine), machineCondition(machine), pageOf('machines', nameOf(machine)), machine.owner)),
     ...nodes.map(node => place('Nodes', node.name, nodeCondition(node, cluster), pageOf('nodes', node.name))),
     ...links('Tags', 'machine', allTags(sortedMachines(cluster)).filter(fits), tag => `${pageOf('machines')}?tag=${encodeURIComponent(tag)}`),
-    ...links('Volumes', 'storage', seesCluster ? volumesOf(cluster).map(volume => volume.label).filter(fits) : [], label => pageOf('storage', label)),
+    ...links('Volumes', 'storage', seesCluster ? volumesOf(cluster).map(volume => volume.label).filter(fits) : [],
+      label => pageOf('storage', label)),
     ...links('Networks', 'network', networkNames, () => pageOf('networks')),
     ...links('Images', 'image', images.map(image => image.name).filter(fits), () => pageOf('images')),
     ...commands.slice(0, shownOfEach).map(asAction),

@@ -8,6 +8,7 @@ import { Tags } from '../parts/tags.js'
 import { pageOf } from '../state/address.js'
 import { isTemplate, movesUnderWay, nameOf, ordersUnderWay } from '../state/machines.js'
 import { machineRefusal, refusal } from '../state/session.js'
+import { hasOneNode } from '../state/setup.js'
 import { useCluster, useStore } from '../state/store.js'
 import { machineCondition } from '../words/conditions.js'
 import { counted, mebibytes } from '../words/numbers.js'
@@ -63,7 +64,7 @@ export function Machine({ name, part }) {
   if (!machine) return h(Missing, { what: 'VM', name, isLoading: !cluster.status })
   const { definition } = machine.machine
   const tabs = (isTemplate(machine) ? templateTabs : vmTabs)
-    .filter(tab => tab === backups ? !session?.seesSomeMachines : tab !== migrations || part === tab.part || cluster.status?.nodes.length !== 1)
+    .filter(tab => tab === backups ? !session?.seesSomeMachines : tab !== migrations || part === tab.part || !hasOneNode(cluster))
   const tab = tabs.find(tab => tab.part === part) ?? tabs[0]
   const is = machineCondition(machine, ordersUnderWay(cluster).get(name))
   const where = machine.owner && !isTemplate(machine) ? `${is.word} on ${machine.owner}` : is.word
