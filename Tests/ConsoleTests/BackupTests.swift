@@ -117,6 +117,7 @@ extension ConsoleTests {
                 try await browser.picture("restore in place")
                 try await browser.click(.button, "Restore VM")
                 try await awaitTask("Restoring web1 in place")
+                try await awaitTask("Restoring the disks of web1")
                 let replaced = try #require(await client.call(Endpoints.deletedMachines).first)
                 #expect(replaced.deletedBy == "anna")
                 #expect(try await client.machine(VMName(unchecked: "web1")).state == .running)
