@@ -94,6 +94,7 @@ package struct SetupService: ClusterComponent {
     }
 
     private func add(_ volume: FirstVolume, isDefault: Bool, _ report: @Sendable (String) async -> Void) async throws -> String {
+        let disk: SharedDiskStatus
         do {
             try await retry(within: .seconds(180), every: .milliseconds(250)) { () async throws(APIError) in
                 let status = try await membership.clusterStatus()
@@ -101,15 +102,20 @@ package struct SetupService: ClusterComponent {
             }
             await report("\(node): creating the volume \(volume.label) at \(volume.path)")
             if isDefault { try FirstVolume.createDirectory(at: volume.path) }
-            let disk = try await volumes.addLocalVolume(
+            disk = try await volumes.addLocalVolume(
                 AddLocalVolumeRequest(path: volume.path, label: volume.label, byteCount: volume.byteCount))
-            return disk.volumeState == .unused
-                ? "The volume \(volume.label) contains the VMs of a previous cluster. Restore their configuration from its backup."
-                : "The volume \(volume.label) is ready for VMs."
         } catch {
             let cause = translate(error, while: "Creating the volume")
             throw self.error(cause.code, "The cluster exists, but it has no volume. \(cause.message)")
         }
+        // The protection report shows an unknown problem until the first probe of the volume. If that remains, the report explains it.
+        await report("\(node): checking the volume")
+        try await poll(within: .seconds(15), every: .milliseconds(500)) { () async throws(APIError) -> Bool in
+            try await membership.clusterStatus().protection?.problems.contains { $0.severity == .unknown } != true
+        }
+        return disk.volumeState == .unused
+            ? "The volume \(volume.label) contains the VMs of a previous cluster. Restore their configuration from its backup."
+            : "The volume \(volume.label) is ready for VMs."
     }
 
     // MARK: iSCSI
