@@ -5,6 +5,7 @@ import { volumesOf } from '../state/disks.js'
 import { isMoving, isTemplate } from '../state/machines.js'
 import { needsAttention } from '../state/protection.js'
 import { refusal } from '../state/session.js'
+import { hasOneNode } from '../state/setup.js'
 import { useCluster, useStore } from '../state/store.js'
 import { nodeCondition } from '../words/conditions.js'
 import { grouped, percent } from '../words/numbers.js'
@@ -31,7 +32,7 @@ export function Tree() {
   const ofMachines = [
     item(pageOf('machines'), 'All VMs', count(machines.length)),
     item(`${pageOf('machines')}?state=attention`, 'Needs attention', count(machines.filter(machine => needsAttention(machine, cluster)).length)),
-    item(`${pageOf('machines')}?state=moving`, 'Migrating', count(machines.filter(isMoving).length)),
+    !hasOneNode(cluster) && item(`${pageOf('machines')}?state=moving`, 'Migrating', count(machines.filter(isMoving).length)),
     item(`${pageOf('machines')}?state=template`, 'Templates', count(machines.filter(isTemplate).length)),
   ]
   if (session.seesSomeMachines) return h('nav.tree', { 'aria-label': 'Cluster' }, h('ul',

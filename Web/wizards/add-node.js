@@ -72,7 +72,7 @@ function Obstacle({ cluster, obstacle }) {
   if (!local) return h(Problem, { text: obstacle })
   const hasShared = volumes.some(volume => volume.disk.backend?.kind !== 'local')
   return together(
-    h(Problem, { text: `You cannot add a node yet, because it could not access the local volume ${local.label}.` }),
+    h(Problem, { text: `You cannot add a node yet, because the volume ${local.label} is on a disk that only this host can access.` }),
     h('h3', 'Move to shared storage first'),
     h(Steps, { done: !hasShared ? 0 : local.disk.extents.length ? 1 : 2, steps: [
       { title: 'Create a shared volume', note: 'Use a LUN of a SAN, or Ceph.', word: 'Create volume…', to: pageOf('add-volume') },
