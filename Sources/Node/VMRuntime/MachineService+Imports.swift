@@ -17,9 +17,9 @@ package struct ImportReservation: Codable, Hashable, Sendable {
     /// Removes the reservation of a VM. Without a reservation, the controller also removes the VM in the background.
     package static func end(on vm: isolated some VMHandle, destroys: Bool) async throws(APIError) {
         try await vm.withOperationLock(for: .step, while: "Removing \(vm.name)") {
-            try vm.update { $0.importing = nil }
-            // Only the log may have the last extents of a thin disk.
+            // Only the log may have the last extents of a thin disk. The removal in the background needs them too.
             if destroys { try await vm.refreshStored() }
+            try vm.update { $0.importing = nil }
             if destroys, vm.stored.machine.isIncomplete == true { try await Deletion.destroy(vm) }
         }
     }
