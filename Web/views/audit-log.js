@@ -2,6 +2,7 @@ import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { WarningList } from '../parts/lists.js'
+import { linked } from '../parts/message.js'
 import { route, useAnswer } from '../state/calls.js'
 import { moment } from '../words/times.js'
 
@@ -20,7 +21,7 @@ export function AuditLog() {
         type: 'search', placeholder: 'User, object, address or action', 'aria-label': 'Filter', value: typed, onChange: event => setTyped(event.target.value),
       }),
       h('button.button', 'Search')),
-    problem && h('p.bad', { role: 'alert' }, problem),
+    problem && h('p.bad', { role: 'alert' }, linked(problem)),
     h(WarningList, { warnings: answer?.warnings }),
     answer?.records.length ? h('table', heads({ 'Action and object': '', Time: '', User: '', Node: 'less', Result: '' }),
       h('tbody', answer.records.map((record, index) => h('tr', { key: index },

@@ -2,6 +2,7 @@ import { deletedMachineActions } from '../actions/deleted-machines.js'
 import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
+import { linked } from '../parts/message.js'
 import { useDeletedMachines } from '../state/machines-kept.js'
 import { useCluster, useStore } from '../state/store.js'
 import { bytes } from '../words/numbers.js'
@@ -22,7 +23,7 @@ export function DeletedMachines() {
     actions: chosen ? deletedMachineActions(chosen, cluster, session, reload) : [],
   },
     h(Heading, { title: 'Deleted VMs', note: 'The disks of deleted VMs, and disks that a restore replaced, are kept until their space is needed.' }),
-    !machines && h('p.quiet', problem ?? 'Loading…'),
+    !machines && h('p.quiet', linked(problem) ?? 'Loading…'),
     machines?.length === 0 && h('p', 'There are no deleted VMs.'),
     Boolean(machines?.length) && h('table.choose',
       heads({ '': '', VM: '', Deleted: '', 'Deleted by': 'less', Disks: 'number' }),

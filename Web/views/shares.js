@@ -1,5 +1,6 @@
 import { removeShare } from '../actions/shares.js'
 import { h, together, useState } from '../parts/element.js'
+import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
@@ -43,6 +44,6 @@ export const Mounts = ({ nodes }) => h('dl.facts', Object.keys(nodes).sort(byNam
   return [
     h('dt', { key: node }, node),
     h('dd', { key: `${node} state` }, h(ConditionText, { is: conditions[state] }),
-      freeBytes !== undefined && `, ${bytes(freeBytes)} free`, problem && together('. ', h('bdi', problem))),
+      freeBytes !== undefined && `, ${bytes(freeBytes)} free`, problem && together('. ', linked(problem))),
   ]
 }))

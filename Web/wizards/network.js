@@ -1,6 +1,7 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, ChoiceField, TextField } from '../parts/fields.js'
 import { WarningList } from '../parts/lists.js'
+import { linked } from '../parts/message.js'
 import { ask } from '../parts/question.js'
 import { go, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -22,7 +23,7 @@ export const NetworkEditor = reloadable(NetworkLoader)
 function NetworkLoader({ name, reload }) {
   const { answer: networks, problem } = /** @type {Answer<NetworkStatus[]>} */ (useAnswer(route('cluster', 'networks')))
   if (!networks) {
-    const show = () => h('p.quiet', problem ?? 'Loading…')
+    const show = () => h('p.quiet', linked(problem) ?? 'Loading…')
     return h(Wizard, { title: name ?? 'Create network', cancel: pageOf('networks'), steps: [{ title, isReady: false, show }] })
   }
   const original = networks.find(({ network }) => network.name === name)

@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { ChoiceField, TextField } from '../parts/fields.js'
+import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { pageOf, useAddress } from '../state/address.js'
 import { route } from '../state/calls.js'
@@ -18,7 +19,7 @@ export function ShareEditor({ name }) {
   const { answer: shares, problem } = useShares()
   if (!name) return h(ShareWizard, { initial: { use: query.get('use') === 'witness' ? 'witness' : 'backups' } })
   if (!shares) {
-    return h(Wizard, { title: name, cancel: pageOf('storage'), steps: [{ title: 'Share', isReady: false, show: () => h('p.quiet', problem ?? 'Loading…') }] })
+    return h(Wizard, { title: name, cancel: pageOf('storage'), steps: [{ title: 'Share', isReady: false, show: () => h('p.quiet', linked(problem) ?? 'Loading…') }] })
   }
   const status = shares.find(({ share }) => share.name === name)
   return status ? h(ShareWizard, { initial: status.share }) : h(Missing, { what: 'share', name })
