@@ -75,7 +75,9 @@ const token = 'apus1.sample'
 
 /** Values for the placeholders that are not names, by the placeholder or by the words before it. */
 const samples = [
-  [/\bSIZE\b/, '1GiB'], [/\bTIME\b/, '1s'], [/COUNT\/1s/, '3/6h'], [/(?<=task (show|cancel) )\w+/, 'abcd1234'], [/KEY=VALUE/, 'vcpus=2'], [/(?<=maxVcpus=)VALUE|VALUE(?=MiB|s\b)/, '4'],
+  [/\bSIZE\b/, '1GiB'], [/\bTIME\b/, '1s'], [/COUNT\/1s/, '3/6h'], [/(?<=task (show|cancel|follow) )\w+/, 'abcd1234'],
+  [/VALUE(?= --restart)(?<=--to VALUE)/, 'site/node'],
+  [/KEY=VALUE/, 'vcpus=2'], [/(?<=maxVcpus=)VALUE|VALUE(?=MiB|s\b)/, '4'],
   [/(?<=machine=)VALUE/, 'pc-q35-7.2'], [/(?<=convert-disks \w+ )VALUE/, 'thin'], [/(?<=--role )VALUE/, 'reader'],
   [/(?<=user role \w+ )VALUE/, 'reader'], [/(?<=--witness )VALUE/, 'auto'], [/(?<=(--point|--delete) )ID/, '1'],
   [/(?<=^apus report( diff)? )VALUE/, '1'], [/(?<=--token |node add )(TOKEN|VALUE)/, token], [/,\.\.\./, ''], [/(\|\w+)+/, ''],

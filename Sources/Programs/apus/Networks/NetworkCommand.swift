@@ -63,7 +63,7 @@ struct AddNetwork: RemoteCommand {
     func run(asking client: NodeClient) async throws {
         let current = try await client.call(Endpoints.networks).first { $0.network.name == name }
         if let other = current?.network, other != network {
-            throw CommandFailure(message: "Network \(name) already exists (\(other.place)). To change it, run: apus network set \(name)")
+            throw CommandFailure(message: "Network \(name) already exists (\(other.place)). To change it, see: apus network set --help")
         }
         try await set(network, client.expecting(current == nil ? .absent : current?.revision))
     }

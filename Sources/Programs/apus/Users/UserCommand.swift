@@ -130,7 +130,7 @@ struct AddUser: RemoteCommand {
 
     func run(asking client: NodeClient) async throws {
         guard try await !client.call(Endpoints.users).contains(where: { $0.name == name }) else {
-            throw CommandFailure(message: "User \(name) already exists. To change the user, run: apus user set \(name)")
+            throw CommandFailure(message: "User \(name) already exists. To change the user, see: apus user set --help")
         }
         let request = UserRequest(
             role: role, password: try password.password(asking: true), signsInWithHost: password.host ? true : nil,
