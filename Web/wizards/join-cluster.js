@@ -19,7 +19,9 @@ const membershipRefresh = 3000
 export function JoinCluster({ node }) {
   const cluster = useStore(state => state.session?.cluster)
   const joined = {
-    title: 'Done', show: () => h('p', `${node} is a member of cluster ${cluster}.`), buttons: () => h(Close, { to: pageOf(), word: 'Open cluster' }),
+    title: 'Done', buttons: () => h(Close, { to: pageOf(), word: 'Open cluster' }), show: () => together(
+      h('p', `${node} is a member of cluster ${cluster}.`),
+      h('p.quiet', 'To create a join token for another host, select Join cluster in the web console of that host.')),
   }
   return h(Wizard, { title: 'Join cluster', note: node, cancel: pageOf(), steps: cluster ? [joined] : [
     sharedStorageStep(node),
