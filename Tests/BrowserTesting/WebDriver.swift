@@ -8,6 +8,8 @@ import NIOHTTP1
 
 /// A session of the WebDriver protocol: JSON over HTTP (W3C WebDriver, 6.3).
 struct WebDriver: Sendable {
+    /// Unlike the shared client, this one has no read timeout besides that of each request.
+    private static let client = HTTPClient(eventLoopGroupProvider: .singleton)
     private let address: String
 
     /// Opens a browser.
@@ -38,7 +40,8 @@ struct WebDriver: Sendable {
             request.headers.add(name: "content-type", value: "application/json")
             request.body = .bytes(ByteBuffer(data: try JSONEncoder().encode(body)))
         }
-        let response = try await HTTPClient.shared.execute(request, timeout: .seconds(60))
+        // An emulated host can need minutes to serve the files of a page.
+        let response = try await client.execute(request, timeout: .seconds(address.hasSuffix("/url") ? 300 : 60))
         let data = Data(buffer: try await response.body.collect(upTo: 64 << 20))
         guard response.status == .ok else { throw try JSONDecoder().decode(Value<WebDriverError>.self, from: data).value }
         return try JSONDecoder().decode(Value<Reply>.self, from: data).value
