@@ -16,7 +16,11 @@ struct CallTests {
                     replies: endpoint.replyForm)
                 let earlier = await server.node.calls.count
                 let reply = try await server.client.send(typed, endpoint.sampleParameters, body: body)
-                let call = try #require(await server.node.calls.dropFirst(earlier).first, "\(endpoint)")
+                // The audit log may first look up the name of the object.
+                let lookups = [Endpoints.deletedMachines.description, Endpoints.preparedDownloads.description, Endpoints.task.description]
+                    .map(\.description).filter { endpoint.isAudited && $0 != endpoint.description }
+                let calls = await server.node.calls.dropFirst(earlier).drop { lookups.contains($0.endpoint.description) }
+                let call = try #require(calls.first, "\(endpoint)")
                 #expect(call.endpoint.description == endpoint.description && call.parameters == endpoint.sampleParameters)
                 #expect(try Self.isEqual(call.body as? Body, body), "\(endpoint)")
                 let expected: Reply = try await server.node.routes.handle(call)
