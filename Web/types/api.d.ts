@@ -1006,7 +1006,6 @@ interface VMDefinition {
   firmware: Firmware  // Firmware that boots the guest. For a direct kernel boot, a file has { kernel: PATH, initrd: PATH, commandLine: TEXT }.
   freezesForBackup?: boolean  // Whether the guest agent freezes the guest's file systems for a backup. Default: true.
   guest?: 'windows'  // Guest operating system, if it needs specific virtual devices.
-  hasBootMenu?: boolean  // Whether the firmware offers its boot menu. Default: false.
   hotAdded?: { guestBaselineMiB?: number, modulesMiB: number[], vcpus: number }  // The part of memoryMiB and vcpus that was added since the VM booted. Ignored in requests.
   id: string  // SMBIOS system UUID of the VM.
   interfaces: VMInterface[]  // Network adapters.
