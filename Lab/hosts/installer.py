@@ -233,6 +233,8 @@ class Host:
             self.save_screen()
             raise
         require(list(map(checksum, self.decoys)) == before, f"{self.name} changed an Apus volume or witness.")
+        # Both hosts have a copy of each decoy, which a cluster would take for a shared disk.
+        self.ssh("for disk in $(lsblk -dno NAME,SERIAL | awk '/DECOY/ {print $1}'); do echo 1 >/sys/block/$disk/device/delete; done")
         self.allow_on_san(identifiers[1].removeprefix("InitiatorName="))
         self.step("installed and checked")
         return identifiers
