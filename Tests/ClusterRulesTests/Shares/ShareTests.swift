@@ -87,9 +87,11 @@ struct ShareTests {
         }
         var (moved, renewed, reused) = (Self.smb, Self.smb, Self.nfs)
         (moved.share.server, renewed.password, reused.use) = ("fs2", Secret("new"), .witness)
+        var movedBackups = Self.nfs
+        movedBackups.server = "nas2"
         let commands: [ClusterCommand] = [
             .removeShare(share: Self.smb.share.name), .removeShare(share: Self.nfs.name), .setShare(record: moved),
-            .setShare(record: ShareRecord(share: reused)),
+            .setShare(record: ShareRecord(share: reused)), .setShare(record: ShareRecord(share: movedBackups)),
         ]
         #expect(commands.allSatisfy(isAccepted))
         state.witness.witness = .fileShare(path: state.directory(on: Self.smb.share))

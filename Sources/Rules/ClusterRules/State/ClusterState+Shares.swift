@@ -11,11 +11,8 @@ extension ClusterState {
             if former.use != share.use, let user = users(ofShare: share.name).first {
                 throw .invalidSetting("Cannot change the use of share \(share.name), because it stores \(user). Add another share.")
             }
-            // The nodes do not remount at the same time, so two of them could each hold a different witness.
-            if former.source != share.source, witnessShare == share.name {
-                throw .invalidSetting(
-                    "Cannot change the location of share \(share.name) while it stores the witness. Change the witness first.")
-            }
+            // The nodes remount at different times. Two could each hold a witness, and a running backup would span two servers.
+            if former.source != share.source { try requireUnused(share.name, to: "change the location of") }
         } else if all.count >= FileShare.limit {
             throw .invalidSetting("A cluster can have at most \(FileShare.limit) shares. Remove one first.")
         }
@@ -28,12 +25,15 @@ extension ClusterState {
 
     mutating func removeShare(_ name: ShareName, at place: CommandPlace) throws(CommandRejection) {
         guard shares?[name] != nil else { throw .invalidSetting("Share \(name) does not exist. See: apus share list") }
-        if let user = users(ofShare: name).first {
-            let remedy = witnessShare == name ? "Change the witness first." : "Remove the repository first. Its backups are kept."
-            throw .invalidSetting("Cannot remove share \(name), because it stores \(user). \(remedy)")
-        }
+        try requireUnused(name, to: "remove")
         shares?[name] = nil
         recordEvent(.shareRemoved, with: ["share": name.rawValue], at: place)
+    }
+
+    private func requireUnused(_ name: ShareName, to action: String) throws(CommandRejection) {
+        guard let user = users(ofShare: name).first else { return }
+        let remedy = witnessShare == name ? "Change the witness first." : "Remove the repository first. Its backups are kept."
+        throw .invalidSetting("Cannot \(action) share \(name), because it stores \(user). \(remedy)")
     }
 
     /// The share that contains the witness; nil if the witness is elsewhere.
