@@ -62,8 +62,10 @@ struct AuditTests {
         }
         let snapshot = Endpoints.deleteSnapshot.description
         #expect(snapshot.auditObject(["web", "before"], body: nil) == "VM web, snapshot before")
-        let request = RemoveRepositoryRequest(location: "rest:https://anna:se/cr@t@nas/apus")
-        #expect(Endpoints.removeRepository.description.auditObject([], body: request) == "repository rest:https://nas/apus")
+        for login in ["anna:se/cr@t", "anna@example.com:secret", "token"] {
+            let request = RemoveRepositoryRequest(location: "rest:https://\(login)@nas/apus")
+            #expect(Endpoints.removeRepository.description.auditObject([], body: request) == "repository rest:https://nas/apus")
+        }
     }
 
     @Test("A record names an object that only the body or an ID identifies")

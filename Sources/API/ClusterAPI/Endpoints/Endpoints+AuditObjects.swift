@@ -90,7 +90,7 @@ extension EndpointDescription {
         var parts = zip(collections, values).map { "\(Self.nouns[$0] ?? $0.replacing(/s$/, with: "")) \($1)" }
         if let body, let rule = Endpoints.objectsInBody.first(where: { $0.endpoint == description }) {
             // A rejected request can have a password in a URL.
-            parts.append(rule.name(body).replacing(/:\/\/[^\/:@]*:.*@/, with: "://"))
+            parts.append(rule.name(body).replacing(/:\/\/.*@/, with: "://"))
         }
         if !parts.isEmpty { return parts.joined(separator: ", ") }
         if Endpoints.clusterWide.contains(where: { $0.description == description }) { return "cluster" }
