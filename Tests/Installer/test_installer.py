@@ -98,7 +98,10 @@ class SelectionTests(unittest.TestCase):
 
     def test_a_disk_is_named_by_serial_number_wwn_or_name(self) -> None:
         found = classify(device("sda"), device("sdb", model="PERC\x1b  H730 ", serial="Ab12", wwn="0x5000C5", tran="sas"))
-        for text in ("aB12", "0x5000c5", "5000C5", "sdb", "/dev/SDB"):
+        for text in ("sdb", "/dev/SDB"):
+            self.assertRaisesRegex(InstallerError, "another disk at each boot", parse(disk=text).select_disk, found)
+            self.assertEqual(parse(disk=text).select_disk(classify(device("apus"), device("sdb"))).name, "sdb")
+        for text in ("aB12", "0x5000c5", "5000C5"):
             self.assertEqual(str(parse(disk=text).select_disk(found)), "sdb (PERC H730; 480.0 GB; SAS; serial number Ab12)")
         self.assertRaisesRegex(InstallerError, "(?s)No disk has.*Ab12", parse(disk="Ab1").select_disk, found)
 
@@ -109,6 +112,7 @@ class SelectionTests(unittest.TestCase):
         found = classify(device("sda", serial="S1", children=[device("sda3", type="part", partlabel=disks.ROOT_PARTITION_NAME)]))
         self.assertRaisesRegex(InstallerError, "reinstall = yes", parse().select_disk, found)
         self.assertEqual(parse(reinstall="YES").select_disk(found).name, "sda")
+        self.assertRaisesRegex(InstallerError, "installed on sda", parse(disk="S2").select_disk, found + classify(device("b", serial="S2")))
 
     def test_interface(self) -> None:
         self.assertEqual(parse().settings([ETH1, ETH0]).interface, ETH0)

@@ -41,12 +41,18 @@ class Answers:
             if disk.refusal:
                 raise InstallerError(f"The installer does not use {disk}, because {disk.refusal}. Specify another disk.")
         if len(matches) > 1:
-            raise InstallerError(f'"{self.disk}" matches several disks. Specify one by its name:\n' + "\n".join(map(str, matches)))
-        # A host that boots from the medium again must not erase itself.
-        if matches[0].has_apus_system and not self.may_reinstall:
+            raise InstallerError(f'"{self.disk}" matches several disks. Specify one by its WWN:\n' + "\n".join(map(str, matches)))
+        usable = [disk for disk in disks if not disk.refusal]
+        if len(usable) > 1 and self.disk.lower().removeprefix("/dev/") == matches[0].name:
             raise InstallerError(
-                f"Apus is already installed on {matches[0]}. Remove the installation medium to boot it. "
-                "To erase it and its local VMs, add: reinstall = yes")
+                f'"{self.disk}" can be another disk at each boot. Specify a serial number or WWN, or install without an answer file:\n'
+                + "\n".join(map(str, usable)))
+        # A host that boots from the medium again must not erase itself, or any other disk.
+        installed = [disk for disk in disks if disk.has_apus_system]
+        if installed and not self.may_reinstall:
+            raise InstallerError(
+                f"Apus is already installed on {installed[0]}. Remove the installation medium to boot it. "
+                f"To erase {matches[0]} and any local VMs on it, add: reinstall = yes")
         return matches[0]
 
     def settings(self, interfaces: list[Interface]) -> Settings:
