@@ -65,8 +65,8 @@ fat=$tmp/fat
 truncate -s $((size - start))M "$fat"
 mkfs.fat -F 16 -s 4 -n APUSGUEST -i 41505553 -h $((start * mib)) "$fat" >/dev/null
 cat >"$tmp/syslinux.cfg" <<CFG
-SAY The Apus test guest is running. Its output is on the serial console.
 DEFAULT guest
+SAY The Apus test guest is running. Its output is on the serial console.
 PROMPT 0
 TIMEOUT 0
 LABEL guest
