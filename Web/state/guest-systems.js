@@ -93,7 +93,7 @@ export function driverNote({ isWindows, disks: [disk], image, cdrom }, hasDriver
 }
 
 /**
- * Where the form uses an uploaded image. The node attaches a driver image by itself.
+ * The form's use of an uploaded image. The node attaches a driver image automatically.
  * @param {string} fileName
  * @param {string} name of the image
  * @returns {Partial<MachineWish>}
