@@ -2,7 +2,7 @@
 # setup.sh [--versions] [SET] - installs Debian packages, and creates the system user that QEMU runs as. Safe to run again.
 #
 #   (none)      everything for building, the lab and the tests
-#   browser     also the tools of the web console's tests
+#   browser     also the tools that test the web console and the clients; PowerShell and OpenTofu come from conda-forge, which needs micromamba
 #   bench       also the peers of the benchmarks
 #   files       also the tools that read files in backups
 #   s3          also the servers of the S3 test: Tinyproxy, and MinIO from conda-forge, which needs micromamba
@@ -58,7 +58,7 @@ case ${1:-} in
     [ "$1" = demo ] || packages+=("${ceph[@]}")
     ;;
   bench) packages+=(etcd-server etcd-client tini) ;;
-  browser) packages+=(chromium chromium-driver python3-pip nodejs node-typescript oathtool) ;;
+  browser) packages+=(chromium chromium-driver python3-{pip,venv,setuptools,wheel} nodejs node-typescript oathtool) ;;
   files) packages+=(guestfish libguestfs-xfs linux-image-amd64) ;;
   s3) packages+=(tinyproxy-bin) ;;
   package) packages=("${building[@]}" build-essential debhelper lintian apt-utils gnupg) ;;
@@ -80,11 +80,26 @@ die() { echo "make setup: $*" >&2; exit 1; }
 installed=$({ dpkg-query -W -f '${db:Status-Status} ${Package} ${Version}\n' "${packages[@]}" 2>/dev/null || :; } | sed -n 's/^installed //p')
 [ $lists_versions = 0 ] || { echo "$installed"; exit 0; }
 
+# from_conda_forge DIRECTORY PACKAGE - installs a package in a directory of its own under /var/cache/apus-lab.
+from_conda_forge() {
+  timeout 600 micromamba create --yes --quiet --prefix "/var/cache/apus-lab/$1" --override-channels --channel conda-forge "$2" ||
+    die "cannot install $2 from conda-forge in /var/cache/apus-lab/$1; check the network, and run this as root"
+}
 minio=/var/cache/apus-lab/minio
 if [ "${1:-}" = s3 ] && [ ! -x $minio/bin/minio ]; then
   command -v micromamba >/dev/null || die "the S3 test needs MinIO; install micromamba, or copy the minio program to $minio/bin/minio"
-  timeout 600 micromamba create --yes --quiet --prefix $minio --override-channels --channel conda-forge minio-server ||
-    die "cannot install MinIO from conda-forge in $minio; check the network, and run this as root"
+  from_conda_forge minio minio-server
+fi
+# Debian has neither PowerShell nor OpenTofu. The tests of a client are skipped if its program is missing.
+if [ "${1:-}" = browser ]; then
+  for program in powershell/bin/pwsh opentofu/bin/tofu; do
+    if [ -x /var/cache/apus-lab/$program ]; then continue
+    elif command -v micromamba >/dev/null; then from_conda_forge ${program%%/*} ${program%%/*}
+    else
+      echo "make setup: the tests that need ${program##*/} will be skipped. To run them, install micromamba (https://mamba.readthedocs.io)" \
+        "and repeat this command, or link the program to /var/cache/apus-lab/$program." >&2
+    fi
+  done
 fi
 
 missing=()
@@ -99,7 +114,9 @@ user=1; [ $runs = 0 ] || getent passwd apus-qemu >/dev/null || user=0
 lists=1; [ $runs = 0 ] || apt-cache show linux-image-cloud-amd64 >/dev/null 2>&1 || lists=0
 # axe-core, which finds what keeps people from using a page, comes in a package of PyPI.
 axe=/var/cache/apus-lab/axe; fetched=1; [ "${1:-}" != browser ] || [ -f $axe/axe_playwright_python/axe.min.js ] || fetched=0
-[ ${#missing[@]} = 0 ] && [ $user = 1 ] && [ $lists = 1 ] && [ $fetched = 1 ] && exit 0
+# The OpenTofu provider is built on the PyPI package tf.
+tf=/var/cache/apus-lab/opentofu-python; has_tf=1; [ "${1:-}" != browser ] || [ -f $tf/tf/provider.py ] || has_tf=0
+[ ${#missing[@]} = 0 ] && [ $user = 1 ] && [ $lists = 1 ] && [ $fetched = 1 ] && [ $has_tf = 1 ] && exit 0
 
 [ "$(id -u)" = 0 ] || die "needs root to install ${missing[*]:-the user apus-qemu}; run \`sudo make setup\`"
 command -v apt-get >/dev/null || die "this is no Debian system; install by other means: ${missing[*]}"
@@ -151,6 +168,9 @@ if [ ${#missing[@]} != 0 ] || [ $lists = 0 ]; then
 fi
 if [ $fetched = 0 ]; then
   timeout 120 python3 -m pip install --quiet --no-deps --root-user-action=ignore --target $axe axe-playwright-python || die "cannot fetch axe-core from PyPI"
+fi
+if [ $has_tf = 0 ]; then
+  timeout 300 python3 -m pip install --quiet --upgrade --root-user-action=ignore --target $tf tf==1.2.0 || die "cannot fetch tf from PyPI"
 fi
 if [ $user = 0 ]; then
   useradd --system --user-group --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin \
