@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
+import Synchronization
 import Testing
 
 @testable import ClusterTesting
@@ -49,6 +50,22 @@ struct ThreeNodeTests {
             try await stage.wait(until: "n1 has the only vote", of: [n1]) { $0[n1].map { $0.isOpen && $0.votesTotal == 1 } ?? false }
             try await stage.powerOff([stage.nodes[1]])
             try await stage.wait(open: [n1], "alone")
+        }
+    }
+
+    /// The log closes for a few milliseconds when the service leaves, and again when it returns.
+    @Test("changes succeed while the service of another node restarts")
+    func changesDuringRestart() async throws {
+        try await story { stage in
+            let hasReturned = Atomic(false)
+            @Sendable func change() async throws {
+                repeat { _ = try await stage.changeSecondsUntilStop(at: stage.nodes[0]) } while !hasReturned.load(ordering: .relaxed)
+            }
+            async let changes: Void = change()
+            try stage.signal(stage.nodes[2], SIGKILL, "apusd")
+            try await stage.wait(open: stage.nodes, "the service runs again")
+            hasReturned.store(true, ordering: .relaxed)
+            try await changes
         }
     }
 
