@@ -26,6 +26,17 @@ extension ConfigurationSource {
         return Task.isCancelled ? false : try await condition()
     }
 
+    /// The configuration, if this node has quorum and the whole log. Waits briefly while a membership change settles, so that a node
+    /// that joins or leaves does not fail the operations of other nodes.
+    package nonisolated(nonsending) func currentConfiguration() async -> ClusterState? {
+        var found: ClusterMember.View?
+        await wait(within: MembershipStanding.settlingLimit) {
+            found = await view
+            return found?.standing.isSettling != true
+        }
+        return found?.standing.isCurrent == true ? found?.state : nil
+    }
+
     /// Waits for a configuration that satisfies a condition.
     ///
     /// - Returns: That configuration; nil after the deadline, or if the task was canceled.

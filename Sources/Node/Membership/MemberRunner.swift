@@ -116,7 +116,7 @@ public actor MemberRunner: ConfigurationSource {
     public func order(_ command: ClusterCommand, requestedBy: String?, within limit: Duration = .seconds(10)) async -> OrderOutcome {
         guard let member else { return .notTaken("The cluster engine is not running on this node.") }
         do throws(MembershipError) {
-            try await member.propose(command, requestedBy: requestedBy, within: limit)
+            try await member.proposeWhenSettled(command, requestedBy: requestedBy, within: limit)
             return .applied
         } catch {
             switch error {
@@ -130,7 +130,7 @@ public actor MemberRunner: ConfigurationSource {
     /// Orders a change; returns once it is committed and applied here.
     public func propose(_ command: ClusterCommand, requestedBy: String?) async throws(APIError) {
         guard let member else { throw APIError(.refused, "The cluster engine is not running on this node.") }
-        do { try await member.propose(command, requestedBy: requestedBy) } catch {
+        do { try await member.proposeWhenSettled(command, requestedBy: requestedBy) } catch {
             let code: APIError.Code =
                 switch error {
                 case .unanswered, .outcomeUnknown: .timeout
@@ -182,5 +182,21 @@ public actor MemberRunner: ConfigurationSource {
 
     private static func translated(_ error: any Error, _ doing: String) -> APIError {
         error as? APIError ?? APIError(.failed, "\(doing): \(error)")
+    }
+}
+
+extension ClusterMember {
+    /// Proposes a change, and repeats that while a membership change keeps the log closed. A closed log has not taken the change.
+    fileprivate nonisolated func proposeWhenSettled(
+        _ command: ClusterCommand, requestedBy: String?, within limit: Duration = .seconds(10)
+    ) async throws(MembershipError) {
+        try await retry(within: min(limit, MembershipStanding.settlingLimit), every: .milliseconds(10)) {
+            () async throws(MembershipError) in
+            try await propose(command, requestedBy: requestedBy, within: limit)
+        } if: { error in
+            guard case .notOpen = error else { return false }
+            let standing = now.standing
+            return standing.isSettling || standing.log.isOpen
+        }
     }
 }

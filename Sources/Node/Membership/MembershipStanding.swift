@@ -102,4 +102,16 @@ public struct MembershipStanding: Hashable, Sendable {
         return epoch
     }
     package var isCurrent: Bool { currentEpoch != nil }
+
+    /// How long a request waits for a partition that ``isSettling``.
+    package static let settlingLimit = Duration.seconds(3)
+
+    /// Whether the membership has just changed, and nothing shows that quorum is lost. This usually lasts a few milliseconds.
+    package var isSettling: Bool {
+        guard !isCurrent, problem == nil, !isCorosyncSilent, hasQuorum || !isRingDecided else { return false }
+        switch log.phase {
+        case .gathering, .opening, .open: return true
+        case .apart, .leftOut, .waitingForMajority, .empty, .forcedElsewhere, .turnedAway, .epochsExhausted: return false
+        }
+    }
 }

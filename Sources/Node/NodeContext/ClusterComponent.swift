@@ -36,7 +36,7 @@ extension ClusterComponent {
     /// The configuration where it can be changed.
     package nonisolated func openState() async throws(APIError) -> ClusterState {
         let member = try requireMember()
-        guard await context.engine.state().phase == .open, let state = await context.engine.configuration() else {
+        guard let state = await context.engine.currentConfiguration(), state.identity != nil else {
             throw error(.refused, "Cannot change cluster \(member.cluster) because this node has no quorum. See: apus cluster status")
         }
         return state

@@ -7,8 +7,8 @@ import NodeContext
 /// The configuration as a file, and what comes back from it.
 extension BackupService {
     public func backUpCluster() async throws(APIError) -> ClusterBackupFile {
-        let view = try await memberView()
-        guard view.standing.isCurrent, let backup = ClusterBackup(of: view.state) else {
+        _ = try await memberView()
+        guard let state = await context.engine.currentConfiguration(), let backup = ClusterBackup(of: state) else {
             throw error(
                 .refused, "\(node) has no quorum, so its configuration may be out of date. Use another node. See: apus cluster status")
         }

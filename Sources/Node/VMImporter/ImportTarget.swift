@@ -29,10 +29,10 @@ struct ImportTarget: MachinePart {
     /// The configuration, if it is known to be current.
     func currentState() async throws(APIError) -> ClusterState {
         try await requireQuorum(to: "import a VM")
-        guard let view = await registry.view, view.standing.isCurrent else {
+        guard let state = await registry.currentConfiguration() else {
             throw error(.unreachable, "\(node) does not have the current cluster configuration. See: apus cluster status")
         }
-        return view.state
+        return state
     }
 
     /// The VM's entry in the log. A complete VM may have another name by now.

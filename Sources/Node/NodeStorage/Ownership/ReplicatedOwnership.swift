@@ -111,13 +111,13 @@ package struct ReplicatedOwnership: MachineRegistry {
 
     /// What the log says, if it is open and all of it is here.
     private func record(of machine: VirtualMachine) async throws(APIError) -> OwnershipRecord {
-        guard let view = await engine.view, view.standing.isCurrent else {
+        guard let state = await engine.currentConfiguration() else {
             throw APIError(.unreachable, "\(node) has no quorum and cannot determine the owner of \(machine.name).", node: node)
         }
-        guard let inLog = view.state.machines[machine.name], inLog.machine.definition.id == machine.definition.id else {
+        guard let inLog = state.machines[machine.name], inLog.machine.definition.id == machine.definition.id else {
             throw APIError(.refused, "VM \(machine.name) was deleted from the cluster.", node: node)
         }
-        guard let owner = view.state.nodes[inLog.owner]?.name else {
+        guard let owner = state.nodes[inLog.owner]?.name else {
             throw APIError(.refused, "The owner of \(machine.name) is no longer a cluster member.", node: node)
         }
         return OwnershipRecord(vmID: machine.definition.id, owner: owner, epoch: inLog.epoch)
@@ -352,10 +352,10 @@ package struct ReplicatedOwnership: MachineRegistry {
 
     /// The configuration, if it is open and all of it is here.
     private func currentState() async throws(APIError) -> ClusterState {
-        guard let view = await engine.view, view.standing.isCurrent else {
+        guard let state = await engine.currentConfiguration() else {
             throw APIError(.unreachable, "\(node) has no quorum and cannot list the VMs of the cluster.", node: node)
         }
-        return view.state
+        return state
     }
 
     package func want(_ desired: DesiredState, of machine: VMName, requestedBy: String?) async throws {

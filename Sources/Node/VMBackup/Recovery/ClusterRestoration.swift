@@ -62,11 +62,11 @@ package struct ClusterRestoration: Sendable {
     }
 
     func state() async throws(APIError) -> ClusterState {
-        guard let view = await environment.registry.view, view.standing.isCurrent else {
+        guard let state = await environment.registry.currentConfiguration() else {
             throw APIError(
                 .unreachable, "This node has no quorum. Repeat the command when `apus cluster status` shows that the cluster has quorum.")
         }
-        return view.state
+        return state
     }
 
     private func awaitLevel() async throws {
