@@ -90,6 +90,7 @@ let package = Package(
         .systemLibrary(name: "CCrypt", path: "Sources/Clients/C/CCrypt", providers: [.apt(["libcrypt-dev"])]),
         .systemLibrary(name: "CEpoll", path: "Sources/Clients/C/CEpoll"),
         .systemLibrary(name: "CISCSI", path: "Sources/Clients/C/CISCSI", providers: [.apt(["libiscsi-dev"])]),
+        .systemLibrary(name: "CLDAP", path: "Sources/Clients/C/CLDAP", providers: [.apt(["libldap-dev"])]),
         .systemLibrary(name: "CMalloc", path: "Sources/Clients/C/CMalloc"),
         .systemLibrary(name: "CNBD", path: "Sources/Clients/C/CNBD", providers: [.apt(["libnbd-dev"])]),
         .systemLibrary(name: "COpenSSL", path: "Sources/Clients/C/COpenSSL", providers: [.apt(["libssl-dev"])]),
@@ -246,7 +247,7 @@ let package = Package(
             "Node/NodeUsers",
             [
                 "ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "Membership", "NodeContext", "NodeIdentity",
-                "OpenIDConnect", "PAM", "CCrypt", crypto, cryptoExtras, logging,
+                "OpenIDConnect", "PAM", "CCrypt", "CLDAP", crypto, cryptoExtras, logging,
             ]),
         library(
             "Node/VMProcess",
