@@ -256,7 +256,7 @@ enum Samples {
         needsSecondFactor: true)
     static let tokenRequest = AccessTokenRequest(label: TokenLabel(unchecked: "grafana"), role: .reader, lifetimeDays: 90)
     static let tokenOfUser = AccessTokenReply(token: Secret("apus_00"), authority: "PEM", expires: moment)
-    static let door = ConsoleDoor(node: n1, url: "https://10.71.0.1:7061/")
+    static let door = ConsoleDoor(node: n1, url: "https://10.71.0.1:7061/", authority: "-----BEGIN CERTIFICATE-----")
     static let session = ConsoleSession(
         user: anna, role: .operator, cluster: prod, node: n1, token: "t", expires: moment, seesSomeMachines: true,
         hasSecondFactor: true, lacksSecondFactor: true)

@@ -71,7 +71,10 @@ extension UserService {
     }
 
     public func doors() async throws(APIError) -> [ConsoleDoor] {
-        peers.nodes.map { ConsoleDoor(node: $0.name, url: context.settings.console.url(of: $0.name, at: $0.cluster)) }
+        let authority = await context.engine.configuration()?.authority?.certificatePEM
+        return peers.nodes.map {
+            ConsoleDoor(node: $0.name, url: context.settings.console.url(of: $0.name, at: $0.cluster), authority: authority)
+        }
     }
 
     // MARK: Parts

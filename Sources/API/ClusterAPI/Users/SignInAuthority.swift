@@ -66,9 +66,12 @@ public struct SignedInUser: Hashable, Sendable {
 public struct ConsoleDoor: Hashable, Described {
     public var node: NodeName
     public var url: String
-    public init(node: NodeName, url: String) {
+    /// The cluster's CA certificate in PEM format. A client that trusts one node can verify the others with it. Absent without a cluster.
+    public var authority: String?
+    public init(node: NodeName, url: String, authority: String? = nil) {
         self.node = node
         self.url = url
+        self.authority = authority
     }
 }
 
