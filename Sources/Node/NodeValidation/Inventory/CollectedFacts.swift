@@ -41,12 +41,13 @@ extension CollectedFacts {
     }
 
     var usesCeph: Bool { answers.contains { !$0.storage.cephVolumes.isEmpty } }
+    var usesNFS: Bool { answers.contains { $0.storage.nfs != nil } }
 
-    /// Every LUN that at least one node reaches over a storage network, ordered by number. Ceph images have their own tests.
+    /// Every LUN that at least one node reaches over a storage network, ordered by number. Ceph and NFS have their own tests.
     var networkDisks: [NetworkDisk] {
         var seen: [DiskID: [(node: NodeName, facts: DiskFacts)]] = [:]
         for inventory in answers {
-            for disk in inventory.storage.disks where disk.transport != "local" && disk.transport != "rbd" {
+            for disk in inventory.storage.disks where !["local", "rbd", "nfs"].contains(disk.transport) {
                 guard let id = disk.id else { continue }
                 seen[id, default: []].append((inventory.node, disk))
             }

@@ -30,6 +30,7 @@ struct InventoryCollector: Sendable {
         async let tools = ToolAnswers.ask(addresses: context.addresses, usesKernelDisks: context.storage.usesKernelDisks)
         async let disks = sanDisks()
         async let ours = clusterDisks()
+        async let space = shares.mapAtOnce { try? await ShareTools().freeBytes(at: $0) }
         let backends = await backendVolumes()
         async let readings = read(backends ?? [])
         let answers = await (tools, disks, ours)
@@ -37,13 +38,17 @@ struct InventoryCollector: Sendable {
         let hasMigrationLink = await context.cluster?.engine.view.flatMap { view -> Bool? in
             view.state.nodes.count > 1 ? view.state.hasMigrationLink : view.state.quorum.resilience?.usesMigrationNetwork
         }
-        let backendDisks = await readings
+        let (backendDisks, freeBytes, nfs) = await (readings, space, nfsFacts())
         // Files of the kernel answer at once, but a directory on a share that is gone does not.
         return await onOwnThread("inventory") {
             var inventory = fill(NodeInventory(node: context.node, collectedAt: begin), answers.0, answers.1)
             inventory.storage.disks += backendDisks
             inventory.storage.mark(answers.2)
             inventory.storage.backends = backends
+            inventory.storage.nfs = nfs
+            for (index, share) in inventory.storage.shares.enumerated() {
+                inventory.storage.shares[index].freeBytes = freeBytes[share.path] ?? nil
+            }
             inventory.network.hasMigrationLink = hasMigrationLink
             return inventory
         }
@@ -57,6 +62,13 @@ struct InventoryCollector: Sendable {
         }
     }
 
+    private func nfsFacts() async -> NFSFacts? {
+        guard let state = await context.cluster?.engine.view?.state, let node = state.node(named: context.node) else { return nil }
+        let shares = (state.shares ?? [:]).values.map(\.share).filter { $0.use.rawValue == "volumes" }.sorted { $0.name < $1.name }
+        guard !shares.isEmpty else { return nil }
+        return NFSFacts(shares: shares, hasFenceDevice: node.fenceDevice != nil, hasWatchdog: node.watchdogSeconds != nil)
+    }
+
     /// A volume that cannot be read is listed without size and content.
     private func read(_ volumes: [BackendFacts]) async -> [DiskFacts] {
         let disks = await volumes.mapAtOnce { volume -> DiskFacts in
@@ -67,7 +79,8 @@ struct InventoryCollector: Sendable {
                 }
                 if let status { disk = StorageCollector.disk(status, target: "") }
             } catch { context.logger.warning("cannot read a volume", metadata: ["volume": "\(volume.label)", "error": "\(error)"]) }
-            (disk.path, disk.lun, disk.transport) = (volume.summary.location, nil, volume.summary.kind == .ceph ? "rbd" : "local")
+            let kind = volume.summary.kind
+            (disk.path, disk.lun, disk.transport) = (volume.summary.location, nil, kind == .ceph ? "rbd" : kind.rawValue)
             return disk
         }
         return volumes.compactMap { disks[$0] }
@@ -93,7 +106,7 @@ struct InventoryCollector: Sendable {
         inventory.hardware = HardwareCollector.collect(&reader)
         inventory.software = SoftwareCollector.collect(&reader, tools, context.host)
         inventory.network = NetworkCollector.collect(&reader, tools, context.addresses, portal: context.configuration.san?.portal)
-        inventory.storage = StorageCollector.collect(&reader, context, disks, tools, shares: shares)
+        inventory.storage = StorageCollector.collect(&reader, context, disks, tools)
         inventory.system = SystemCollector.collect(&reader, tools, context)
         inventory.hypervisor = HypervisorCollector.collect(&reader, context.host)
         inventory.unreadable = reader.unreadable

@@ -1,5 +1,4 @@
 import ClusterModel
-import DurableFiles
 import Foundation
 import KernelDisks
 import NodeStorage
@@ -15,8 +14,10 @@ struct StorageFacts: Hashable, Sendable, Codable {
     /// Shared disks are reached by the block devices of the host's kernel: all that is done on the node is one session to them. nil where Apus opens
     /// sessions of its own.
     var usesKernelDisks: Bool?
-    /// The Ceph and local volumes of the node's cluster, including those that it cannot reach.
+    /// The Ceph, NFS and local volumes of the node's cluster, including those that it cannot reach.
     var backends: [BackendFacts]?
+    /// nil if the node's cluster has no share for volumes.
+    var nfs: NFSFacts?
 
     var cephVolumes: [BackendFacts] { (backends ?? []).filter { $0.summary.kind == .ceph } }
 }
@@ -34,7 +35,7 @@ struct DiskFacts: Hashable, Sendable, Codable {
     var serial: String?
     var byteCount: UInt64?
     var blockByteCount: Int?
-    /// How the node reaches it: `iscsi`, `fc`, `sas`, `nvme`, `rbd`, `local`.
+    /// How the node reaches it: `iscsi`, `fc`, `sas`, `nvme`, `rbd`, `nfs`, `local`.
     var transport: String?
     /// Paths that lead to the same disk, this one included.
     var pathCount: Int?
@@ -78,8 +79,7 @@ struct ShareFacts: Hashable, Sendable, Codable {
 /// What the node sees of disks: those of the SAN over the node service's own session, and the kernel's.
 enum StorageCollector {
     static func collect(
-        _ reader: inout FactReader, _ context: ProbeContext, _ san: Result<[SharedDiskStatus], ProbeProblem>, _ tools: ToolAnswers,
-        shares: [String]
+        _ reader: inout FactReader, _ context: ProbeContext, _ san: Result<[SharedDiskStatus], ProbeProblem>, _ tools: ToolAnswers
     ) -> StorageFacts {
         var facts = StorageFacts()
         // Devices that are told of as disks of the SAN.
@@ -108,11 +108,7 @@ enum StorageCollector {
         if let name = reader.optional(file).map(SettingText.assignments)?["InitiatorName"] {
             facts.initiators.append(InitiatorFacts(name: name, source: file))
         }
-        facts.shares = (reader.text("/proc/self/mountinfo", for: "file shares").map(NetworkText.shares) ?? []).map { share in
-            var share = share
-            share.freeBytes = try? FileSystemSpace(at: share.path).availableBytes
-            return share
-        }
+        facts.shares = reader.text("/proc/self/mountinfo", for: "file shares").map(NetworkText.shares) ?? []
         return facts
     }
 

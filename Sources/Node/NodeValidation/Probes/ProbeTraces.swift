@@ -11,17 +11,11 @@ protocol ProbeTrace: Codable, Sendable {
     static var prefix: String { get }
     /// What is left somewhere when a file cannot be read any more: words within a sentence.
     static var remains: String { get }
-    /// Whether what cannot be taken back waits for the next start of the service, and is not tried again before.
-    static var isTriedOnce: Bool { get }
     var id: UUID { get }
     /// What taking it back is: "removed key 0x4156… from naa.6001".
     var clause: String { get }
     /// Safe to repeat, and to do when nothing is left.
     func takeBack(_ storage: StorageAccess) async throws
-}
-
-extension ProbeTrace {
-    static var isTriedOnce: Bool { false }
 }
 
 /// The traces of this node's tests, in files of its state folder, and who takes back what a test could not: its service was killed, or the SAN was
@@ -116,7 +110,6 @@ actor ProbeTraces {
             remove(trace)
             logger.notice("cleaned up after an interrupted validation", metadata: ["what": "\(trace.clause)"])
         } catch {
-            if type(of: trace).isTriedOnce { left.remove(trace.id) }
             guard !complained, !Task.isCancelled else { return }
             complained = true
             logger.warning(

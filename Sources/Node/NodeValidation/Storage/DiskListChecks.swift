@@ -52,12 +52,13 @@ enum DiskListTests: TestFamily {
         let looked = facts.answers.filter { node in !node.unreadable.contains { $0.what == "disks of the SAN" } }.map(\.node)
         guard !disks.isEmpty else {
             if facts.usesCeph { return .notApplicable("The nodes use Ceph and have no LUNs. See storage/ceph-access.") }
+            if facts.usesNFS { return .notApplicable("The nodes use NFS and have no LUNs. See storage/nfs-export.") }
             if facts.subject.nodes.count == 1 { return .notApplicable("A single node needs no shared disk.") }
             return TestOutcome(
                 ValidationFinding.warning(
                     .all, "The nodes have no shared disk.",
-                    cure: "Give every node access to the same LUNs, or add a Ceph volume to the cluster with "
-                        + "`apus disk add ceph POOL/IMAGE --label LABEL`."))
+                    cure: "Give every node access to the same LUNs, or add a volume to the cluster with "
+                        + "`apus disk add ceph POOL/IMAGE --label LABEL` or `apus disk add nfs SHARE --label LABEL`."))
         }
         var findings: [ValidationFinding] = []
         var clauses: [String] = []

@@ -66,7 +66,7 @@ enum RoomTests: TestFamily {
         var finding = volumeSpace(subject, "\(volume.label) on \(volume.summary.location)", free: free, of: size)
         if finding.verdict.needsCure { finding.cure = "Add a volume, or run: apus disk grow \(volume.label) --size SIZE" }
         // storage/ceph-pool reports the problems of a pool.
-        let problems = volume.summary.kind == .local ? volume.condition?.problems ?? [] : []
+        let problems = volume.summary.kind == .ceph ? [] : volume.condition?.problems ?? []
         return [finding] + problems.map { ValidationFinding($0, subject) }
     }
 

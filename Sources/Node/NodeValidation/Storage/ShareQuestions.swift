@@ -22,23 +22,28 @@ struct ShareFile: Hashable, Sendable, Codable {
     /// So many are tried however long they take: without any there is nothing to judge.
     fileprivate static let fewest = 5
 
-    fileprivate func path(_ context: ProbeContext) throws -> String {
+    func path(_ context: ProbeContext) throws -> String {
         guard let path = path(run: context.run) else { throw ProbeProblem("\"\(share)\" is not a mount point.") }
         return path.file
     }
 
-    /// Makes the run's folder, having written down that it is to be removed.
-    fileprivate func prepare(_ context: ProbeContext) async throws -> String {
+    /// Creates the run's directory, after it has recorded that the directory must be removed.
+    ///
+    /// - Returns: The path of the file.
+    func prepare(_ context: ProbeContext) async throws -> String {
         guard let path = path(run: context.run) else { throw ProbeProblem("\"\(share)\" is not a mount point.") }
-        let share = share
         let traces = context.traces
-        if await !traces.all(ShareTrace.self).contains(where: { $0.run == context.run && $0.folder == path.folder }) {
-            let trace = ShareTrace(id: UUID(), run: context.run, folder: path.folder)
+        let recorded = await traces.all(ShareTrace.self).first { $0.run == context.run && $0.folder == path.folder }
+        let trace = recorded ?? ShareTrace(id: UUID(), run: context.run, folder: path.folder)
+        if recorded == nil {
             try await traces.write(trace)
             do {
-                _ = try await context.held.hold(for: context.run, lifetime: .seconds(120), "removed the test files from \(share)") {
+                _ = try await context.held.hold(for: context.run, lifetime: .seconds(600), "removed the test files from \(share)") {
                     guard await traces.holds(trace) else { return }
-                    try await trace.removeFolder()
+                    do { try await trace.removeFolder() } catch {
+                        await traces.takeOver(trace)
+                        throw error
+                    }
                     await traces.remove(trace)
                 }
             } catch {
@@ -46,11 +51,14 @@ struct ShareFile: Hashable, Sendable, Codable {
                 throw error
             }
         }
-        try await BlockingWork.run("Creating a directory on \(share)", within: ProbePatience.probe) {
-            guard access(share, F_OK) == 0 else { throw ProbeProblem("\(share) does not exist on \(context.node).") }
-            guard mkdir(path.folder, 0o700) == 0 || errno == EEXIST else {
-                throw ProbeProblem("\(context.node) cannot write to \(share): \(String(cString: strerror(errno))).")
-            }
+        do { try await ShareTools().createDirectory(path.folder) } catch let error as ShareTools.Failure {
+            throw ProbeProblem("\(context.node) cannot write to \(share): \(error)")
+        }
+        guard await traces.holds(trace) else {
+            // The cleanup of a canceled run has overtaken this request.
+            try await traces.write(trace)
+            await traces.takeOver(trace)
+            throw ProbeProblem("The validation has already finished.")
         }
         return path.file
     }
@@ -277,24 +285,12 @@ private final class File: Sendable {
 struct ShareTrace: ProbeTrace {
     static let prefix = "share"
     static let remains = "directories named .apus-validation-… on a file share"
-    /// A file server that does not answer would keep a thread for each try.
-    static let isTriedOnce = true
     var id: UUID
     var run: UUID
     var folder: String
 
     /// The folder is the run's own; other nodes remove it at the same time.
-    func removeFolder() async throws {
-        let folder = folder
-        try await BlockingWork.run("Removing \(folder)", within: ProbePatience.command) {
-            for attempt in 1...3 {
-                do { return try FileManager.default.removeItem(atPath: folder) } catch {
-                    if access(folder, F_OK) != 0, errno == ENOENT { return }
-                    if attempt == 3 { throw ProbeProblem("\(folder) cannot be removed: \(error.localizedDescription)") }
-                }
-            }
-        }
-    }
+    func removeFolder() async throws { try await ShareTools().removeDirectory(folder) }
 
     var clause: String { "removed \(folder)" }
     func takeBack(_ storage: StorageAccess) async throws { try await removeFolder() }

@@ -5,7 +5,7 @@ public enum StorageCatalogue {
         preempt, preemptAndAbort, clear, registrationLimit, persistence, arbitration, defence, contest, failover, simultaneousFailover,
         coherence,
         fencedWrites, flush, atomicity, shareVisibility, shareLocks, shareSync, shareRename, cephAccess, cephPool, cephTimeouts,
-        cephFencing,
+        cephFencing, nfsExport, nfsLocks, nfsWrites, nfsCoherence, nfsFencing,
     ]
 
     public static let allDisks = ValidationTest(
@@ -139,6 +139,24 @@ public enum StorageCatalogue {
         proves: "No write from a Ceph client reaches a temporary image after the client is fenced.",
         disturbance: .scratch,
         cure: "Do not rely on failover until this test passes. Check `ceph health detail` and `ceph osd blocklist ls`.")
+
+    public static let nfsExport = ValidationTest(
+        .storage, "nfs-export", "NFS: export",
+        proves: "All nodes have mounted the same file system with safe options, root can write to it, and it has free space.",
+        cure: "Check the export on the server. See nas.md: Store VMs on NFS.")
+    public static let nfsLocks = ValidationTest(
+        .storage, "nfs-locks", "NFS: locks", proves: "A lock on an NFS share excludes the other nodes until its holder exits.",
+        cure: "Enable NFS 4.1 or later on the server. For NFS 3, check its lock service (statd and lockd) and its firewall.")
+    public static let nfsWrites = ValidationTest(
+        .storage, "nfs-writes", "NFS: synchronous writes",
+        proves: "The server acknowledges the direct, synchronous writes of each node in time.",
+        cure: "Check the load on the server and on the network. Give the server a protected write cache, and keep the export sync.")
+    public static let nfsCoherence = ValidationTest(
+        .storage, "nfs-coherence", "NFS: coherence", proves: "A block that one node overwrites is immediately visible to the other nodes.",
+        cure: "Connect all nodes to the same server, without a caching proxy between them.")
+    public static let nfsFencing = ValidationTest(
+        .storage, "nfs-fencing", "NFS: fencing", proves: "Every node has a BMC or a watchdog, which a failover on NFS requires.",
+        cure: "Configure a BMC or a watchdog for the node. See quorum-and-fencing.md: Fencing on NFS.")
 
     private static func reservation(_ name: String, _ title: String, proves: String) -> ValidationTest {
         ValidationTest(
