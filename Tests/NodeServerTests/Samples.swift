@@ -210,6 +210,7 @@ enum Samples {
     static let volume = VolumeRequest(volume: "csv1")
     static let rbdImage = RBDImage(monitors: ["192.0.2.1"], pool: "apus", image: "ceph1", user: "apus", key: Secret("a2V5"))
     static let backendMessages: [any Described] = [
+        AddNFSVolumeRequest(share: ShareName(unchecked: "nas"), label: "nfs1", byteCount: 1 << 40, file: "data.img"),
         AddLocalVolumeRequest(path: "/srv/data.img", label: "data", byteCount: 1 << 30),
         AddCephVolumeRequest(image: rbdImage, label: "ceph1", byteCount: 1 << 40), GrowVolumeRequest(volume: "ceph1", byteCount: 2 << 40),
         UpdateCephVolumeRequest(volume: "ceph1", monitors: ["mon1"], user: "apus", key: rbdImage.key), BackendSummary(.rbd(rbdImage)),

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import Executors
 import Membership
 import NodeClient
 import NodeContext
@@ -34,7 +35,12 @@ package struct ShareService: ClusterComponent {
     ]
 
     /// Keeps the shares mounted until it is canceled.
-    package func run() async { await mounter.run() }
+    package func run() async {
+        await withDiscardingTaskGroup { group in
+            group.addTask { await mounter.run() }
+            for await _ in ticks(every: .seconds(1)) { environment.shareFaults.update(from: await mounter.mounts()) }
+        }
+    }
 
     private func shares() async throws(APIError) -> [ShareStatus] {
         let state = try await memberView().state

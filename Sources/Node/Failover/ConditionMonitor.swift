@@ -72,6 +72,7 @@ package actor ConditionMonitor {
         condition.missingFiles = await host.missingFiles(among: targets.files)
         condition.facilityFaults = await host.faults(of: targets.facilities)
         condition.repositoryFaults = await restoreSources.faults(of: targets.repositories)
+        condition.shareFaults = environment.shareFaults.current
         condition.fenceDevices = fenceDevices.results(
             in: state, isCurrent: standing.isCurrent, hasReservations: !storage.volumes.contains { $0.access == .unreserved })
         let bridges = targets.bridges.intersection(facts.bridges).union((facts.networks ?? [:]).values.compactMap(\.bridge))

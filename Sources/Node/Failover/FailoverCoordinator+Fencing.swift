@@ -55,7 +55,7 @@ extension FailoverCoordinator {
         else { return }
         let (name, began) = (state.name(of: node), clock.now)
         do {
-            let proof = [reason.explanation, try await prove(node, state)].compactMap(\.self).joined(separator: " ")
+            let proof = [reason.explanation, try await prove(node, state, reason: reason)].compactMap(\.self).joined(separator: " ")
             let command = ClusterCommand.nodeDown(node: node, presence: .fenced, reason: proof, loss: state.nodes[node]?.lossIndex)
             let outcome = await log.submit(command)
             logger.notice("fenced a failed node", metadata: ["node": "\(name)", "how": "\(proof)", "entry": "\(outcome)"])
@@ -66,9 +66,12 @@ extension FailoverCoordinator {
             // A watchdog's time starts only after the other levels have been tried.
             let telling = Self.telling + (state.nodes[node]?.untilReset ?? .zero)
             guard clock.now - since >= telling, await isLost(node) else { return }
+            let problem =
+                state.nfsVolumes.isEmpty || state.needsPartialFence(node)
+                ? "The VMs of \(name) cannot fail over because \(name) is not fenced and may still write to the volumes. "
+                : "\(name) may still write to the volumes on NFS, so it cannot be evicted, and its VMs there cannot fail over. "
             let sentence =
-                "The VMs of \(name) cannot fail over because \(name) is not fenced and may still write to the volumes. "
-                + "See troubleshooting.md: A VM does not fail over. If you are sure that \(name) is powered off, confirm it with: "
+                problem + "See troubleshooting.md: A VM does not fail over. If you are sure that \(name) is powered off, confirm it with: "
                 + "apus node confirm-off \(name)"
             guard await noteCondition(sentence, of: node, because: "\(error)", .error, in: state) else { return }
             logger.error("cannot fence a failed node", metadata: ["node": "\(name)", "reason": "\(error)"])
@@ -78,15 +81,16 @@ extension FailoverCoordinator {
     /// Goes through the levels until one proves that a node writes nothing any more.
     ///
     /// - Returns: What proved it, for the history.
-    private func prove(_ node: NodeID, _ state: ClusterState) async throws -> String {
-        var attempt = FencingAttempt(levels: state.fencingLevels(of: node))
+    private func prove(_ node: NodeID, _ state: ClusterState, reason: LostNodeAssessment.FenceReason) async throws -> String {
+        let hasNFS = !state.nfsVolumes.isEmpty
+        var attempt = FencingAttempt(levels: state.fencingLevels(of: node), hasNFS: hasNFS)
         var isOff = false
         while let (level, isLast) = attempt.next {
             let outcome: FencingOutcome
             do {
                 outcome =
                     switch level {
-                    case .reservations: .proven(try await removeRegistration(of: node, isFinal: isLast))
+                    case .reservations: .proven(try await removeRegistration(of: node, isFinal: isLast, hasNFS: hasNFS))
                     case .agent: .proven(try await switchOff(node))
                     case .watchdog:
                         state.nodes[node]?.resetByWatchdog(
@@ -96,6 +100,13 @@ extension FailoverCoordinator {
             } catch { outcome = .failed("\(error)") }
             attempt.note(outcome, of: level)
             if case .proven = outcome, level != .reservations { isOff = true }
+            guard case .proven(let proof) = outcome, !isOff, state.needsPartialFence(node) else { continue }
+            // The VMs on other volumes do not wait for the power-off or the reset that NFS needs.
+            try await heartbeats.awaitLeaseEnd(of: node, in: state)
+            let why = [reason.explanation, proof].compactMap(\.self).joined(separator: " ")
+            let entry = await log.submit(.recordPartialFence(node: node, reason: why, loss: state.nodes[node]?.lossIndex))
+            logger.notice("fenced a node from the volumes with reservations", metadata: ["node": "\(node)", "entry": "\(entry)"])
+            changes.put(())
         }
         switch attempt.outcome {
         case .proven(let why):
@@ -112,11 +123,11 @@ extension FailoverCoordinator {
     }
 
     /// - Parameter isFinal: Nothing harder follows, so there is no need to try for a while.
-    private func removeRegistration(of node: NodeID, isFinal: Bool) async throws -> String {
+    private func removeRegistration(of node: NodeID, isFinal: Bool, hasNFS: Bool) async throws -> String {
         let end = clock.now + Self.escalating
         return try await retry(within: nil, every: .milliseconds(500), clock: clock) {
             guard let state = await log.stateToLead() else { throw FenceFailure("Another node is now the leader.") }
-            return try await removeRegistration(of: node, from: nil, state)
+            return try await removeRegistration(of: node, from: hasNFS ? state.reservableVolumes : nil, state)
         } if: { _ in
             !isFinal && clock.now < end
         }

@@ -65,7 +65,7 @@ extension LostNodeAssessment.FenceReason {
     /// Why a node that may be alive is fenced, for the event log; nil if it has simply failed.
     var explanation: String? {
         switch self {
-        case .noHeartbeat, .heartbeatStopped: nil
+        case .noHeartbeat, .heartbeatStopped, .partlyFenced: nil
         case .heartbeatUnreadable: "The leader could not read the storage heartbeat of the node."
         case .requested: "An administrator requested fencing."
         case .limitReached: "The node reached the isolation limit."

@@ -15,7 +15,9 @@ extension FailoverCoordinator {
         await leaveNodesWithoutNetwork(facts, state)
         let seen = facts.mapValues { Set($0.disks) }
         for (node, disks) in seen.sorted(by: { $0.key < $1.key }) {
-            let machines = runningVMs.machines(on: node, in: state)
+            // No fence ends the pending writes of a running host on NFS, so the VMs that have lost such a volume stay.
+            let lostNFS = Set(state.nfsVolumes).subtracting(disks)
+            let machines = runningVMs.machines(on: node, in: state).filter { lostNFS.isEmpty || lostNFS.isDisjoint(with: $0.machine.disks) }
             let missing = Set(machines.flatMap { $0.machine.namedExtents.map(\.extent.disk) }).subtracting(disks)
             // Where nobody sees it there is nowhere to go.
             let elsewhere = missing.filter { disk in

@@ -10,7 +10,8 @@ extension FailoverCoordinator {
     func reassignReleasedVMs() async {
         guard let state = await log.stateToLead(), state.machines != machinesWithoutRelease else { return }
         let released = state.releasedVMs
-        machinesWithoutRelease = released.isEmpty && !state.nodes.values.contains { $0.presence == .fenced } ? state.machines : [:]
+        let hasFencedNode = state.nodes.values.contains { $0.presence == .fenced || $0.isPartlyFenced == true }
+        machinesWithoutRelease = released.isEmpty && !hasFencedNode ? state.machines : [:]
         guard !released.isEmpty else { return }
         let facts = await facts(state, ofPaused: true)
         let immovable = await settleWrites(of: released, facts, state)
@@ -34,7 +35,7 @@ extension FailoverCoordinator {
         func unsettled(_ vm: ClusterMachine) -> Set<DiskID> { Set(vm.pendingStart?.release?.unsettledDisks ?? []) }
         var immovable: Set<VMName> = []
         for (node, vms) in Dictionary(grouping: released.filter { !unsettled($0).isEmpty }, by: \.owner) {
-            var fenced = Set(vms.flatMap(unsettled)).filter { disk in
+            var fenced = Set(vms.flatMap(unsettled)).subtracting(state.nfsVolumes).filter { disk in
                 facts[node]?.disks.contains(disk) == false && facts.values.contains { $0.disks.contains(disk) }
             }
             do { if !fenced.isEmpty { _ = try await removeRegistration(of: node, from: fenced, state) } } catch {

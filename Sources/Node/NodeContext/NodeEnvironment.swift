@@ -21,6 +21,8 @@ package struct NodeEnvironment: Sendable {
     package let condition = LocalCondition()
     package let fenceDevices: FenceDeviceResults
     package let backendHealth = BackendHealth()
+    /// The file shares that this node cannot use.
+    package let shareFaults = ShareFaults()
 
     package init(configuration: NodeConfiguration, registry: any MachineRegistry, peers: Peers, logger: Logger) {
         self.configuration = configuration

@@ -11,14 +11,16 @@ import ISCSI
 struct DataPathCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "apus-diskd",
-        abstract: "Run the data path of an Apus node, which transfers the disk I/O of its VMs to and from a SAN, Ceph or a local disk.",
+        abstract:
+            "Run the data path of an Apus node, which transfers the disk I/O of its VMs to and from a SAN, Ceph, NFS or a local disk.",
         discussion: """
             apusd starts this program and configures its exports. The program keeps running when apusd exits. If the program itself \
             exits, the disk I/O of the VMs waits until apusd restarts it.
             """, version: ApusVersion.current)
 
     @Option(help: "The directory for the sockets and the list of exports.") var folder: String
-    @Option(help: "A JSON file that describes a local disk or an RBD image. It replaces the iSCSI options.") var backend: String?
+    @Option(help: "A JSON file that describes a local disk, an RBD image or an NFS file. It replaces the iSCSI options.") var backend:
+        String?
     @Option(help: "ADDRESS:PORT of the target.") var portal: String?
     @Option(help: "The target's iSCSI qualified name.") var target: String?
     @Option(help: "This node's iSCSI qualified name.") var initiator: String?
@@ -48,6 +50,7 @@ struct DataPathCommand: ParsableCommand {
             switch disk.backend {
             case .local(let local): return try LocalBackend(path: local.path, id: disk.id)
             case .rbd(let image): return try RBDBackend(image: image, id: disk.id)
+            case .nfs(let file): return try NFSBackend(file: file, id: disk.id)
             }
         }
     }

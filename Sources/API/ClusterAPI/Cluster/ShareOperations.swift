@@ -25,7 +25,7 @@ public struct ShareStatus: Hashable, Described {
     public var share: FileShare
     /// The location in the notation of mount, such as nas:/backups or //nas/backups.
     public var source: String
-    /// Directory on the share that you can use as a backup repository or witness.
+    /// Directory on the share for a backup repository, a witness or the files of volumes.
     public var directory: String
     /// What the cluster stores on the share. A share in use cannot be removed.
     public var usedBy: [String]

@@ -34,6 +34,22 @@ public struct AddCephVolumeRequest: Hashable, Described {
     }
 }
 
+/// The body of ``Endpoints/addNFSVolume``.
+public struct AddNFSVolumeRequest: Hashable, Described {
+    /// Name of an NFS share for volumes.
+    public var share: ShareName
+    /// Label of the volume.
+    public var label: String
+    /// Size of a new file. Absent for an existing volume.
+    public var byteCount: UInt64?
+    /// Name of the file in the share's directory apus-volumes. Absent for LABEL.img.
+    public var file: String?
+    /// Creates a request for a volume on `share`.
+    public init(share: ShareName, label: String, byteCount: UInt64? = nil, file: String? = nil) {
+        (self.share, self.label, self.byteCount, self.file) = (share, label, byteCount, file)
+    }
+}
+
 /// The body of ``Endpoints/updateCephVolume``. Settings that are nil keep their value.
 public struct UpdateCephVolumeRequest: Hashable, Described {
     /// Label or disk ID.

@@ -16,6 +16,7 @@ extension Endpoints {
             object(initializeDisk) { "volume \($0.label), disk \($0.disk)" },
             object(addLocalVolume) { "volume \($0.label)" },
             object(addCephVolume) { "volume \($0.label)" },
+            object(addNFSVolume) { "volume \($0.label)" },
             object(updateCephVolume) { "volume \($0.volume)" },
             object(growVolume) { "volume \($0.volume)" },
             object(drainVolume) { "volume \($0.volume)" },

@@ -8,6 +8,9 @@ extension Endpoints {
     public static let addCephVolume = Endpoint<AddCephVolumeRequest, SharedDiskStatus>(
         .post, "/v1/disks/ceph", "Create or attach a volume on a Ceph RBD image", for: .operators, role: .administrator,
         deadline: .seconds(600), task: { request, _ in "Adding volume \(request.label)" })
+    public static let addNFSVolume = Endpoint<AddNFSVolumeRequest, SharedDiskStatus>(
+        .post, "/v1/disks/nfs", "Create or attach a volume in a file on an NFS share", for: .operators, role: .administrator,
+        deadline: .seconds(600), task: { request, _ in "Adding volume \(request.label)" })
     public static let updateCephVolume = Endpoint<UpdateCephVolumeRequest, BackendSummary>(
         .post, "/v1/disks/ceph/update", "Change the monitors, user or key of a Ceph volume", for: .operators, role: .administrator,
         deadline: .seconds(600))

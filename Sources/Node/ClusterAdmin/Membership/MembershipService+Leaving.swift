@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Executors
 import Foundation
 import Logging
@@ -28,20 +29,36 @@ extension MembershipService: MemberOperations {
             try await startEngine(member)
         case .stop:
             try await endMachines(force: order.force, to: "stop")
+            let pending = await pendingNFSWrites()
+            if let pending, !order.force {
+                throw error(.refused, "\(pending) With --force, the node stops anyway, and the other nodes treat it as failed.")
+            }
             // Before it stops: a crash in between must not let it come back by itself.
             do { try context.folder.setStopped(true) } catch { throw translate(error, while: "Stopping cluster services") }
-            if await !context.engine.takeLeave(isForGood: false, reason: "The node was stopped by an administrator."), !order.force {
+            if pending == nil, await !context.engine.takeLeave(isForGood: false, reason: "The node was stopped by an administrator."),
+                !order.force
+            {
                 do { try context.folder.setStopped(false) } catch { throw translate(error, while: "Keeping cluster services enabled") }
                 throw error(.refused, "\(cannotGo) With --force, the node stops anyway, and the other nodes pause their VMs.")
             }
             try await stopEngine()
         case .leave:
             try await endMachines(force: order.force, to: "leave its cluster")
+            if let pending = await pendingNFSWrites() { throw error(.refused, pending) }
             guard await context.engine.takeLeave(isForGood: true, reason: "The node is leaving the cluster.") else {
                 throw error(.refused, cannotGo)
             }
             try await leave()
         }
+    }
+
+    /// Why this node must not report that it has stopped; nil if it may. The cluster does not fence a stopped node.
+    func pendingNFSWrites() async -> String? {
+        guard let state = await context.engine.view?.state else { return nil }
+        let labels = await storage.unsettledNFSVolumes(among: state.nfsVolumes).compactMap { state.volumes[$0] }
+        guard !labels.isEmpty else { return nil }
+        return "\(node) may have pending writes to \(abbreviatedList(labels)), because the NFS server does not respond. "
+            + "Restore the connection, or power off the host."
     }
 
     private var cannotGo: String {

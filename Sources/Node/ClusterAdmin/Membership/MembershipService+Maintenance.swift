@@ -81,6 +81,9 @@ extension MembershipService {
         guard let own = member?.nodeID, let node = await context.engine.view?.state.nodes[own], node.isRestarting == true,
             node.service == .paused
         else { return }
+        if let pending = await pendingNFSWrites() {
+            return logger.warning("the other nodes will treat this node as failed", metadata: ["reason": "\(pending)"])
+        }
         let hasLeft = await context.engine.takeLeave(isForGood: false, reason: "The host is shutting down.")
         if !hasLeft { logger.warning("the other nodes have no quorum without this node") }
     }

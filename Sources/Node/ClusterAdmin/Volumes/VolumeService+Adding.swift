@@ -9,7 +9,7 @@ import NodeContext
 import NodeStorage
 import SharedDisks
 
-/// Adds local disks and Ceph images: create the disk, list it in the configuration, open it on all nodes, and format it.
+/// Adds local disks, Ceph images and NFS files: create the disk, list it in the configuration, open it on all nodes, and format it.
 ///
 /// A failure undoes the steps of that request. After a crash, the same request continues with what it finds.
 extension VolumeService {
@@ -43,11 +43,7 @@ extension VolumeService {
         if let problem = image.problem { throw error(.invalid, problem) }
         return try await addVolume(request.label, byteCount: request.byteCount) { [self] state in
             var state = state
-            if !state.volumes.values.contains(request.label),
-                let absent = state.nodes.values.filter({ $0.presence != .up }).map(\.name).min()
-            {
-                throw error(.refused, "Cannot check that \(absent) can access Ceph, because it is down. Start or evict that node first.")
-            }
+            try requireAllNodes(toAdd: request.label, on: "Ceph", in: state)
             let client = try await CephClient.connect(to: image)
             var found: DiskID?
             do throws(CephError) { found = try await client.imageInfo().id } catch {
@@ -62,6 +58,32 @@ extension VolumeService {
             let created = try await client.createImage(byteCount: request.byteCount ?? 0)
             return NewDisk(id: created.id, backend: .rbd(image)) { try await Self.delete(image) }
         }
+    }
+
+    package func addNFSVolume(_ request: AddNFSVolumeRequest) async throws(APIError) -> SharedDiskStatus {
+        let file = NFSFile(share: request.share, name: request.file ?? "\(request.label).img")
+        return try await addVolume(request.label, byteCount: request.byteCount) { [self] state in
+            if let problem = state.problem(storing: file) { throw error(.invalid, problem) }
+            try requireAllNodes(toAdd: request.label, on: "the share", in: state)
+            try file.requireMount()
+            let found = try await LocalDiskStore.identify(at: file.path)
+            try requireUnique(request.label, .nfs(file), id: found?.id, in: state)
+            if let found {
+                // No lock or reservation shows whether another cluster uses the file.
+                guard request.byteCount == nil || state.backends?[found.id] != nil else {
+                    throw error(.refused, "\(file.path) already exists. Choose another name. If no other cluster uses it, omit the size.")
+                }
+                return NewDisk(id: found.id, backend: .nfs(file))
+            }
+            let created = try await LocalDiskStore.create(at: file.path, byteCount: request.byteCount)
+            return NewDisk(id: created.id, backend: .nfs(file)) { try await LocalDiskStore.discard(created) }
+        }
+    }
+
+    private nonisolated func requireAllNodes(toAdd label: String, on storage: String, in state: ClusterState) throws(APIError) {
+        guard !state.volumes.values.contains(label), let absent = state.nodes.values.filter({ $0.presence != .up }).map(\.name).min()
+        else { return }
+        throw error(.refused, "Cannot check that \(absent) can access \(storage), because it is down. Start or evict that node first.")
     }
 
     /// Deletes a new image. Ceph takes up to 30 s to notice that a data path has exited.
@@ -80,10 +102,11 @@ extension VolumeService {
                 .refused, "The cluster expects the disk \(other) at \(backend.location). Restore that disk, or choose another name.")
         }
         guard let id, let listed = state.backends?[id], listed != backend else { return }
-        throw error(
-            .refused,
-            "The cluster already has this disk as the \(BackendSummary(listed)). To change its monitors or key, run: "
-                + "apus disk set \(id) --monitors HOSTS --keyring FILE")
+        let remedy =
+            listed.rbd == nil
+            ? "To move its data, add an empty volume and use `apus disk drain`."
+            : "To change its monitors or key, run: apus disk set \(id) --monitors HOSTS --keyring FILE"
+        throw error(.refused, "The cluster already has this disk as the \(BackendSummary(listed)). \(remedy)")
     }
 
     private func addVolume(

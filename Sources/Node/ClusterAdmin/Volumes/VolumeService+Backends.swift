@@ -9,7 +9,7 @@ import NodeStorage
 import SCSI
 import SharedDisks
 
-/// Changes, grows and removes local disks and Ceph images.
+/// Changes, grows and removes local disks, Ceph images and NFS files.
 extension VolumeService {
     package func updateCephVolume(_ request: UpdateCephVolumeRequest) async throws(APIError) -> BackendSummary {
         let state = try await state(to: "change a volume")
@@ -63,6 +63,9 @@ extension VolumeService {
         do {
             switch backend {
             case .local(let local): _ = try await LocalDiskStore.grow(at: local.path, id: disk.id, to: byteCount)
+            case .nfs(let file):
+                try file.requireMount()
+                _ = try await LocalDiskStore.grow(at: file.path, id: disk.id, to: byteCount)
             case .rbd(let image):
                 try await CephProbe.check(image, is: disk.id, on: node)
                 try await CephClient.connect(to: image).growImage(to: byteCount)

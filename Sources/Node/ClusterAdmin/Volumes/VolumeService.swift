@@ -201,6 +201,7 @@ extension VolumeService {
     package static let routes: [Route<VolumeService>] = [
         Route(Endpoints.addLocalVolume) { try await $0.addLocalVolume($1.body) },
         Route(Endpoints.addCephVolume) { try await $0.addCephVolume($1.body) },
+        Route(Endpoints.addNFSVolume) { try await $0.addNFSVolume($1.body) },
         Route(Endpoints.updateCephVolume) { try await $0.updateCephVolume($1.body) },
         Route(Endpoints.growVolume) { try await $0.growVolume($1.body) },
         Route(Endpoints.drainVolume) { try await $0.drainVolume($1.body) },

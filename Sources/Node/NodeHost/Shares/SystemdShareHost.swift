@@ -25,7 +25,10 @@ package struct SystemdShareHost: ShareHost {
     }
 
     package func mount(_ record: ShareRecord) async throws(MountFailure) {
-        guard isService else { throw MountFailure("The node cannot mount shares, because apusd does not run as a systemd service.") }
+        guard isService else {
+            if try Self.isMounted(record.share.name) { return }
+            throw MountFailure("The node cannot mount shares, because apusd does not run as a systemd service.")
+        }
         let (share, unit, unitName) = (record.share, ShareUnit(record), ShareUnit.name(of: record.share.name))
         let isCurrent =
             Self.text(of: Self.unitPath(of: share.name)) == unit.text
@@ -55,7 +58,7 @@ package struct SystemdShareHost: ShareHost {
 
     package func probe(_ share: FileShare, directory: String) async throws(MountFailure) -> UInt64? {
         let space = try await run(["stat", "--file-system", "--format=%a %S", share.name.mountPoint], seconds: 10)
-        if space.errors.contains("Stale file handle") {
+        if isService, space.errors.contains("Stale file handle") {
             // The server has replaced the export. The next attempt mounts it again.
             try await unmount(share.name)
             throw MountFailure("The export has changed on \(share.server). The node mounts it again.")

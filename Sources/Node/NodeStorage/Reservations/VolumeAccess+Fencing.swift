@@ -30,8 +30,8 @@ extension VolumeAccess {
     }
 
     private func reserve(on path: DataPathID) async throws -> [String: String] {
-        // No other node can write to a local disk.
-        if case .backend(let disk) = path, storage.backend(of: disk)?.local != nil { return [:] }
+        // No other node can write to a local disk, and NFS has no reservations.
+        if case .backend(let disk) = path, let backend = storage.backend(of: disk), backend.rbd == nil { return [:] }
         guard let place = try await place(on: path), isRegistered(through: place) else { return [:] }
         return await atEach(place.disks, place) { [errands] disk in
             try await errands.run(.reserve(disk.id), waiting: Self.waiting, sinceBegin: true) { try await self.reserve(disk, place) }
@@ -75,6 +75,7 @@ extension VolumeAccess {
     /// - Throws: ``NoWayToVolumes`` when another node has to do it; ``FenceFailure`` when it is not proven on every one of them now. What has been begun
     ///   goes on.
     package func fence(_ order: FenceOrder) async throws -> String {
+        if order.disks?.isEmpty == true { return "The cluster has no volume with reservations." }
         var places: [DataPathID: Place] = [:]
         for path in await volumePaths(of: order.disks).sorted() { places[path] = try await placeToFence(on: path) }
         // The newest state includes a volume that was added in the meantime.
@@ -82,6 +83,9 @@ extension VolumeAccess {
             preconditionFailure("volumePaths(of:) returned no path")
         }
         let volumes = place.state.volumes.keys.filter { order.disks?.contains($0) ?? true }
+        if let nfs = place.state.nfsVolumes.first(where: volumes.contains) {
+            throw FenceFailure("Reservations cannot fence a node from the volume \(place.name(nfs)), because it is on NFS.")
+        }
         if let missing = Set(volumes).subtracting(places.values.flatMap(\.disks).map(\.id)).min() {
             throw NoWayToVolumes("\(place.state.name(of: place.node)) does not see the volume \(place.name(missing)).")
         }

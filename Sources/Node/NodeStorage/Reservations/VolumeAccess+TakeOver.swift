@@ -63,7 +63,7 @@ extension VolumeAccess {
     ) async throws -> String {
         let end = ContinuousClock.now + DiskPatience.change
         guard try await Self.areSupported(reservations, until: end) else {
-            return "but the array does not support persistent reservations, so the original cluster is not fenced and must stay off"
+            return "but the storage does not support persistent reservations, so the original cluster is not fenced and must stay off"
         }
         let found = try await Self.keys(reservations, until: end)
         if let stranger = found.first(where: { !$0.belongs(to: former) && !$0.belongs(to: member.clusterID) }) {

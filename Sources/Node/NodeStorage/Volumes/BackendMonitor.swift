@@ -14,6 +14,7 @@ package actor BackendMonitor {
     private static let interval = Duration.seconds(10)
     /// Ceph applies changed capabilities only to new connections.
     private static let queriesPerConnection = 6
+    private static let localRemedy = "If the file was moved, attach it with: apus disk add local NEW-PATH --label LABEL"
 
     private let environment: NodeEnvironment
     private let context: ClusterContext
@@ -52,7 +53,8 @@ package actor BackendMonitor {
         while sources[source] != nil, !Task.isCancelled {
             do {
                 switch source {
-                case .local(let disk): await publish(try await Self.fileSystem(at: disk.path), of: source)
+                case .local(let disk): await publish(try await Self.fileSystem(at: disk.path, remedy: Self.localRemedy), of: source)
+                case .nfs(let file): await publish(try await Self.fileSystem(at: file.path, remedy: "See: apus share list"), of: source)
                 case .rbd(let image):
                     let client = try await CephClient.connect(to: image)
                     let mayBlocklist = try await client.mayBlocklist()
@@ -72,12 +74,11 @@ package actor BackendMonitor {
     }
 
     /// If the file system hangs, this occupies one thread, and the previous reading expires.
-    private static func fileSystem(at path: String) async throws -> BackendReading {
+    private static func fileSystem(at path: String, remedy: String) async throws -> BackendReading {
         do throws(FileSystemSpace.Failure) {
             let space = try await runBlocking(within: nil) { () throws(FileSystemSpace.Failure) in try FileSystemSpace(at: path) }
             if let space { return .fileSystem(availableBytes: space.availableBytes, totalBytes: space.totalBytes) }
         } catch {
-            let remedy = "If the file was moved, attach it with: apus disk add local NEW-PATH --label LABEL"
             return .failed("\(error). Make sure that it is mounted, and that the file exists. \(remedy)")
         }
         throw CancellationError()

@@ -26,6 +26,8 @@ extension ClusterRestoration {
     ) async throws -> String {
         await report("Using the configuration of \(backup.cluster.name) from \(file.madeAt.formatted(.iso8601)).")
         let warnings = try await announceLosses(restoresSites: false, report)
+        try await restoreShares()
+        for advice in backup.missingShareAdvice(in: try await state()) { await report("Warning: \(advice)") }
         try await restoreNetworks()
         try await restorePeople()
         if try await state().machines.isEmpty { try await restoreSettings() }

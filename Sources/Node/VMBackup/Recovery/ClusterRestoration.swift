@@ -36,6 +36,7 @@ package struct ClusterRestoration: Sendable {
     /// - Returns: Sentences about what was found.
     package func run(_ report: @escaping @Sendable (String) async -> Void) async throws -> String {
         try await awaitLevel()
+        try await restoreShares()
         try await attachLocalDisks(report)
         var plan = try await plan()
         let isFirst = !plan.disks.isEmpty
@@ -146,6 +147,14 @@ package struct ClusterRestoration: Sendable {
     }
 
     // MARK: People and settings
+
+    /// Restores the shares that need no password. A share that the cluster already has keeps its settings.
+    func restoreShares() async throws {
+        let state = try await state()
+        for share in backup.shares ?? [] where share.user == nil && state.shares?[share.name] == nil {
+            try await order(.setShare(record: ShareRecord(share: share))) { $0.shares?[share.name] != nil }
+        }
+    }
 
     func restoreNetworks() async throws {
         let state = try await state()
@@ -319,7 +328,7 @@ package struct ClusterRestoration: Sendable {
                 "The volume \(label) is not visible, so these VMs are not restored yet: \(Self.list(names.map(\.rawValue))). "
                     + "Give the nodes access to the volume, then run: apus cluster restore FILE")
         }
-        sentences += backup.missingBackendAdvice(in: state)
+        sentences += backup.missingShareAdvice(in: state) + backup.missingBackendAdvice(in: state)
         let left = plan.left.sorted { $0.key < $1.key }.map { "\($0): \($1)" }
         if !left.isEmpty { sentences.append("These VMs were not restored, and their disks are unchanged: \(Self.list(left)).") }
         if !plan.onlyOnDisks.isEmpty {

@@ -55,7 +55,7 @@ extension VMController {
     }
 
     /// The volumes on which a write of an earlier QEMU process may still arrive.
-    private func unsettledDisks(of machine: VirtualMachine) async -> [DiskID] {
+    func unsettledDisks(of machine: VirtualMachine) async -> [DiskID] {
         guard notes.ranHere || notes.mayHaveRunBefore else { return [] }
         var unsettled: [DiskID] = []
         for (disk, extents) in Dictionary(grouping: machine.allExtents, by: \.disk) where await !tools.writeBarrier(extents) {

@@ -180,6 +180,7 @@ extension VMController {
             machine.owner == id, machine.desired == .running, machine.epoch < .max, process == nil
         else { return }
         do {
+            if state.usesNFS(machine.machine), await !unsettledDisks(of: machine.machine).isEmpty { return }
             // A node that has not reconciled its VMs could take an outdated QEMU process for this VM.
             var others = try await factsOfTakers(in: state).filter { $0.value.isCompared != false }
             others[id] = nil

@@ -36,6 +36,8 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
     public var rehearsals: [RehearsalSchedule]?
     /// The disks that are not on a SAN; nil for none. Ceph keys are not included.
     public var backends: [DiskID: BackendSummary]?
+    /// The file shares; nil for none. SMB passwords are not included.
+    public var shares: [FileShare]?
 
     /// - Returns: nil before the cluster was formed, and after its end.
     public init?(of state: ClusterState) {
@@ -59,6 +61,7 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
         receivers = (state.receivers ?? [:]).values.map(\.receiver).sorted { $0.name < $1.name }
         signOn = state.signOn
         backends = state.backends?.mapValues(BackendSummary.init)
+        shares = state.shares.flatMap { $0.isEmpty ? nil : $0.values.map(\.share).sorted { $0.name < $1.name } }
         replicationRules = state.replicationRules
         rehearsals = state.rehearsals?.records.map(\.schedule)
         sites = state.sites.flatMap { $0.peers.isEmpty ? nil : $0.peers.values.sorted { $0.name < $1.name } }

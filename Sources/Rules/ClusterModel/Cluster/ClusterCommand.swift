@@ -22,6 +22,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case setIsolated(node: NodeID, loss: UInt64?, isIsolated: Bool)
     /// An administrator wants a lost node fenced, even if it is isolated or awaited. From level 10 on.
     case requestFence(node: NodeID)
+    /// A lost node can no longer write to any volume except those on NFS. `loss` is its ``ClusterNode/lossIndex``. From level 24 on.
+    case recordPartialFence(node: NodeID, reason: String, loss: UInt64?)
     /// With `untilUp` only until it is up the next time; that is from level 2 on.
     /// With `savesVMs`, VMs that stay on the node are saved instead of shut down; that is from level 14 on.
     case pauseNode(node: NodeID, drain: Bool, reason: String, untilUp: Bool? = nil, savesVMs: Bool? = nil)
@@ -155,7 +157,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case removeNetwork(network: NetworkName)
     /// Adds a file share, or replaces the one with that name. From level 23 on.
     case setShare(record: ShareRecord)
-    /// Rejected while the share stores the witness or a backup repository. From level 23 on.
+    /// Rejected while the share stores a volume, the witness or a backup repository. From level 23 on.
     case removeShare(share: ShareName)
     /// From level 15 on.
     case changeReplication(vm: UUID, change: ReplicationChange)
@@ -204,6 +206,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .setSignOn(let provider): provider?.scopes == nil ? 7 : 12
         case .confirmUser: 12
         case .setNetwork, .removeNetwork: 8
+        case .setShare(let record) where record.share.use == .volumes: ClusterState.nfsLevel
+        case .recordPartialFence, .changeVolume(.addBackend(_, .nfs)): ClusterState.nfsLevel
         case .setShare, .removeShare: ClusterState.consoleLevel
         case .changeVolume(.addBackend), .changeVolume(.updateImage), .changeVolume(.removeBackend): ClusterState.backendLevel
         case .changeVolume(.moveLocalDisk), .changeLeases(.beginDiscard), .changeLeases(.endDiscard): ClusterState.outcomeLevel

@@ -28,6 +28,8 @@ public struct ClusterNode: Hashable, Sendable, Codable {
     public var isIsolated: Bool?
     /// While it is lost: true if an administrator has requested its fencing.
     public var isFenceRequested: Bool?
+    /// While it is lost: true if it is fenced from all volumes except those on NFS. From level 24 on.
+    public var isPartlyFenced: Bool?
     /// What the others switch it off with when it is lost; nil where there is nothing.
     public var fenceDevice: FenceDevice?
     /// Its watchdog resets it when it is without quorum for so long. nil where that is not certain: a node that comes up has yet to say so.

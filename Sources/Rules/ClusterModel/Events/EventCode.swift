@@ -18,6 +18,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case nodeIsolated = "node-isolated"
     case nodeFenceRequested = "node-fence-requested"
     case nodeFenced = "node-fenced"
+    case nodePartlyFenced = "node-partly-fenced"
     case nodeConfirmedOff = "node-confirmed-off"
     case nodeQuarantined = "node-quarantined"
     case nodeQuarantineEnded = "node-quarantine-ended"
@@ -171,7 +172,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
             .updateStarted, .updateCompleted, .updateFailed, .nodeUpdated:
             .noted
         case .memoryOvercommitSet: .memoryChanged
-        case .shareSet, .shareRemoved: .noted
+        case .shareSet, .shareRemoved, .nodePartlyFenced: .noted
         case .rehearsalScheduled, .rehearsalRemoved, .rehearsalStarted, .rehearsalPassed, .rehearsalFailed, .rehearsalAborted,
             .rehearsalOverdue:
             .noted

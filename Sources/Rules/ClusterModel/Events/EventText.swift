@@ -51,6 +51,7 @@ struct EventText {
         case .nodeIsolated: "\(f.node) is isolated. Its VMs keep running."
         case .nodeFenceRequested: "Fencing of \(f.node) was requested."
         case .nodeFenced: "\(f.node) was fenced."
+        case .nodePartlyFenced: "\(f.node) was fenced from all volumes except those on NFS. Its VMs on the other volumes fail over."
         case .nodeConfirmedOff: "An administrator confirmed that \(f.node) is powered off. Apus did not verify this."
         case .nodeQuarantineEnded: "The quarantine of \(f.node) ended because the node has been up for \(f.minutes) minutes."
         case .nodeQuarantined where f["minutes"] != nil:

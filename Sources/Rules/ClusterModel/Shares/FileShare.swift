@@ -41,7 +41,7 @@ public struct FileShare: Hashable, Sendable, Codable {
 
     /// What a share stores. A witness needs a mount without caching, which is too slow for backups.
     public enum Use: String, Hashable, Sendable, Codable, CaseIterable {
-        case backups, witness
+        case backups, witness, volumes
     }
 
     /// Name of the share, and of its mount point.
@@ -88,6 +88,7 @@ public struct FileShare: Hashable, Sendable, Codable {
             if !path.hasPrefix("/") { return "Specify the absolute path of the NFS export, such as /volume1/backups." }
             if user != nil || domain != nil { return "An NFS share has no user. Allow the addresses of the nodes on the server instead." }
         case .smb:
+            if use == .volumes { return "Volumes need an NFS share. An SMB share can store backups or the witness." }
             if path.hasPrefix("/") { return "Specify the name of the SMB share without a leading slash, such as backups." }
             if user == nil, domain != nil { return "A domain requires a user." }
             if ![user, domain].compactMap(\.self).allSatisfy({ Self.consists($0, of: " ._-@$") }) {

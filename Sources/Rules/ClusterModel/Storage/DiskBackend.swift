@@ -2,21 +2,26 @@
 public enum DiskBackend: Hashable, Sendable, Codable {
     case local(LocalDisk)
     case rbd(RBDImage)
+    case nfs(NFSFile)
 
     // The names in JSON; Swift would call an unlabeled value `_0`.
     enum LocalCodingKeys: String, CodingKey { case _0 = "disk" }
     enum RbdCodingKeys: String, CodingKey { case _0 = "image" }
+    enum NfsCodingKeys: String, CodingKey { case _0 = "file" }
 
     /// The file or block device; nil for other backends.
     public var local: LocalDisk? { if case .local(let disk) = self { disk } else { nil } }
     /// The Ceph image; nil for other backends.
     public var rbd: RBDImage? { if case .rbd(let image) = self { image } else { nil } }
+    /// The file on a share; nil for other backends.
+    public var nfs: NFSFile? { if case .nfs(let file) = self { file } else { nil } }
 
     /// The path, or `POOL/IMAGE`.
     public var location: String {
         switch self {
         case .local(let disk): disk.path
         case .rbd(let image): image.name
+        case .nfs(let file): file.path
         }
     }
 
@@ -67,7 +72,7 @@ public struct RBDImage: Hashable, Sendable, Codable {
 /// A ``DiskBackend`` without its key, for API responses and configuration backups.
 public struct BackendSummary: Hashable, Sendable, Codable, CustomStringConvertible {
     /// The type of storage.
-    public enum Kind: String, Hashable, Sendable, Codable, CaseIterable { case local, ceph }
+    public enum Kind: String, Hashable, Sendable, Codable, CaseIterable { case local, ceph, nfs }
 
     public var kind: Kind
     /// The path, or `POOL/IMAGE`.
@@ -78,15 +83,28 @@ public struct BackendSummary: Hashable, Sendable, Codable, CustomStringConvertib
     public var monitors: [String]?
     /// Ceph user. The key is never returned.
     public var user: String?
+    /// The share of an NFS file.
+    public var share: ShareName?
 
     /// Summarizes a backend.
     public init(_ backend: DiskBackend) {
-        kind = backend.local == nil ? .ceph : .local
+        switch backend {
+        case .local: kind = .local
+        case .rbd: kind = .ceph
+        case .nfs: kind = .nfs
+        }
         location = backend.location
         node = backend.local?.node
         monitors = backend.rbd?.monitors
         user = backend.rbd?.user
+        share = backend.nfs?.share
     }
 
-    public var description: String { "\(kind == .local ? "local disk" : "Ceph image") \(location)" }
+    public var description: String {
+        switch kind {
+        case .local: "local disk \(location)"
+        case .ceph: "Ceph image \(location)"
+        case .nfs: "NFS file \(location)"
+        }
+    }
 }

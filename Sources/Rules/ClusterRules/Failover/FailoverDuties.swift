@@ -12,12 +12,14 @@ public struct FailoverDuties: Hashable, Sendable {
 
     public init(in state: ClusterState, at now: WallTime) {
         (toLeaveOff, orphans) = ([:], [])
-        let fenced = Set(state.nodes.values.filter { $0.presence == .fenced }.map(\.id))
+        let fenced = Set(state.nodes.values.filter { $0.presence == .fenced || $0.isPartlyFenced == true }.map(\.id))
         // A replica needs a running owner, so it does not wait for a node that was shut down.
         let canReassign = state.sites != nil && state.nodes.keys.contains(where: state.acceptsVMs)
         let stopped = Set(state.nodes.values.filter { $0.presence == .stopped && canReassign }.map(\.id))
         guard !fenced.isEmpty || !stopped.isEmpty else { return }
-        func isOrphan(_ vm: ClusterMachine) -> Bool { fenced.contains(vm.owner) || vm.isStandby && stopped.contains(vm.owner) }
+        func isOrphan(_ vm: ClusterMachine) -> Bool {
+            fenced.contains(vm.owner) && state.hasFencedOwner(vm) || vm.isStandby && stopped.contains(vm.owner)
+        }
         for name in state.machines.compactMap({ isOrphan($1) ? $0 : nil }).sorted() {
             guard let machine = state.machines[name] else { continue }
             if machine.desired == .running, let reason = machine.reasonToStayOff(at: now) {

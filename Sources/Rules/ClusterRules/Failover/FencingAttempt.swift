@@ -14,31 +14,38 @@ public struct FencingAttempt: Hashable, Sendable {
     private let levels: [FencingLevel]
     private var left: [FencingLevel]
     private var (proofs, failures): ([String], [String]) = ([], [])
+    private let hasNFS: Bool
+    private var isProven = false
 
-    /// - Parameter levels: ``ClusterState/fencingLevels(of:)``.
-    public init(levels: [FencingLevel]) { (self.levels, left) = (levels, levels) }
+    /// - Parameters:
+    ///   - levels: ``ClusterState/fencingLevels(of:)``.
+    ///   - hasNFS: Whether the cluster has a volume on NFS. Reservations then fence the node only from the other volumes.
+    public init(levels: [FencingLevel], hasNFS: Bool = false) { (self.levels, left, self.hasNFS) = (levels, levels, hasNFS) }
 
     /// What to try next; nil when nothing is left to be done.
     ///
     /// `isLast`: Nothing harder follows, so it is tried once and not for a while.
     public var next: (level: FencingLevel, isLast: Bool)? {
-        guard let level = left.first(where: { proofs.isEmpty || $0 == .reservations }) else { return nil }
-        return (level, !proofs.isEmpty || level == levels.last)
+        guard let level = left.first(where: { !isProven || $0 == .reservations }) else { return nil }
+        return (level, isProven || level == levels.last)
     }
 
     public mutating func note(_ outcome: FencingOutcome, of level: FencingLevel) {
         left.removeAll { $0 == level }
         switch outcome {
-        case .proven(let why): proofs.append(why)
+        case .proven(let why):
+            proofs.append(why)
+            if level != .reservations || !hasNFS { isProven = true }
         case .failed(let why): failures.append(why)
         }
     }
 
     /// Of all that was tried, for the history.
     public var outcome: FencingOutcome {
-        if !proofs.isEmpty { return .proven(proofs.joined(separator: " ")) }
+        if isProven { return .proven(proofs.joined(separator: " ")) }
+        let cause = hasNFS ? ["Only a power-off or a reset fences a node from the volumes on NFS."] : []
         let advice = levels == [.reservations] ? ["The node has no fence device and no watchdog."] : []
-        return .failed((failures + advice).joined(separator: " "))
+        return .failed((cause + failures + advice).joined(separator: " "))
     }
 }
 

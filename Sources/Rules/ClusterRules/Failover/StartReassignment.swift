@@ -49,7 +49,7 @@ public struct StartReassignment: Hashable, Sendable {
 extension ClusterState {
     /// The VMs that wait for a ``StartReassignment``. Those of a fenced node fail over with its other VMs instead.
     public var releasedVMs: [ClusterMachine] {
-        machines.values.filter { $0.pendingStart?.release != nil && nodes[$0.owner]?.presence != .fenced }
+        machines.values.filter { $0.pendingStart?.release != nil && !hasFencedOwner($0) }
     }
 
     /// How long the owner repeats a failing start before it releases the VM.

@@ -8,12 +8,14 @@ struct FencingForecast {
     private let survivors: [ClusterNode]
     private let facts: [NodeID: NodeFacts]
     private let volumes: [DiskID]
-    /// Whether each remaining node can remove a registration from all volumes.
+    private let reservable: [DiskID]
+    /// Whether each remaining node can remove a registration from all volumes that are not on NFS.
     private let preempts: [NodeID: Certainty]
 
     init(survivors: [ClusterNode], facts: [NodeID: NodeFacts], in state: ClusterState) {
-        let volumes = state.volumes.keys.sorted()
-        (self.state, self.survivors, self.facts, self.volumes) = (state, survivors, facts, volumes)
+        let volumes = state.reservableVolumes.sorted()
+        (self.state, self.survivors, self.facts, reservable) = (state, survivors, facts, volumes)
+        self.volumes = state.volumes.keys.sorted()
         preempts = survivors.reduce(into: [:]) { result, node in
             let condition = facts[node.id]?.condition
             let registrations = volumes.map { Self.certainty(of: condition?.access(to: $0), needsRegistration: true) }
@@ -24,11 +26,21 @@ struct FencingForecast {
         }
     }
 
-    /// - Parameter heartbeatVolumes: The volumes of the node's storage heartbeat. Only a degraded cluster needs them.
-    func fence(_ victim: ClusterNode, heartbeatVolumes: @autoclosure () -> Set<DiskID>) -> StepForecast {
-        let degraded = survivors.filter { preempts[$0.id] != .yes }
+    /// - Parameters:
+    ///   - includesNFS: Whether the fence must also cover the volumes on NFS.
+    ///   - heartbeatVolumes: The volumes of the node's storage heartbeat. Only a degraded cluster needs them.
+    func fence(_ victim: ClusterNode, includesNFS: Bool, heartbeatVolumes: @autoclosure () -> Set<DiskID>) -> StepForecast {
+        if !includesNFS, victim.isPartlyFenced == true { return StepForecast(succeeds: .yes) }
+        let levels = state.fencingLevels(of: victim.id).filter { $0 != .reservations || !includesNFS }
+        guard !levels.isEmpty else {
+            let reason =
+                "A VM on NFS fails over only after its host was powered off or reset, and \(victim.name) has no BMC and no watchdog. "
+                + "See quorum-and-fencing.md: Fencing on NFS."
+            return StepForecast(succeeds: .no, reason: reason)
+        }
+        let degraded = survivors.filter { includesNFS || preempts[$0.id] != .yes || !readsNFS($0.id) }
         guard !degraded.isEmpty else { return StepForecast(succeeds: .yes) }
-        let (levels, heartbeat) = (state.fencingLevels(of: victim.id), heartbeatVolumes())
+        let heartbeat = heartbeatVolumes()
         let results = degraded.map { leader in
             min(detectsFailure(leader.id, on: heartbeat), levels.map { succeeds($0, against: victim, leader: leader.id) }.max() ?? .no)
         }
@@ -37,7 +49,12 @@ struct FencingForecast {
         return StepForecast(
             succeeds: fails ? .no : .unknown,
             reason: "The remaining nodes \(fails ? "cannot" : "may be unable to") fence \(victim.name). "
-                + explanation(for: degraded[index], against: victim))
+                + explanation(for: degraded[index], against: victim, includesNFS: includesNFS))
+    }
+
+    /// The heartbeat of a node can be on NFS alone.
+    private func readsNFS(_ node: NodeID) -> Bool {
+        volumes.count == reservable.count || state.nfsVolumes.allSatisfy { reaches(node, $0) == .yes }
     }
 
     /// ``LostNodeAssessment`` needs a stopped heartbeat, or a leader that has lost a volume that another node still reaches.
@@ -57,7 +74,7 @@ struct FencingForecast {
         switch level {
         case .reservations:
             // The leader asks the other nodes only if it has lost a volume.
-            let delegates = volumes.contains { facts[leader]?.disks.contains($0) == false || isUnreachable($0, from: leader) }
+            let delegates = reservable.contains { facts[leader]?.disks.contains($0) == false || isUnreachable($0, from: leader) }
             return (delegates ? preempts.values.max() : preempts[leader]) ?? .no
         case .agent: return Certainty(facts[leader]?.condition?.fenceDevices[victim.name.rawValue])
         case .watchdog:
@@ -89,7 +106,7 @@ struct FencingForecast {
         }
     }
 
-    private func explanation(for node: ClusterNode, against victim: ClusterNode) -> String {
+    private func explanation(for node: ClusterNode, against victim: ClusterNode, includesNFS: Bool) -> String {
         guard let condition = facts[node.id]?.condition else { return "\(node.name) does not report its condition." }
         if let failed = condition.volumes.first(where: { $0.access == .failed }) {
             return "\(node.name) cannot access the volume \(failed.label)."
@@ -100,12 +117,14 @@ struct FencingForecast {
         if let fault = condition.volumes.lazy.compactMap({ $0.osdFault ?? (victim.watchdogSeconds == nil ? nil : $0.writeFault) }).first {
             return "\(node.name) \(fault.problem)."
         }
-        guard let unreserved = condition.volumes.first(where: { $0.access == .unreserved }) else {
+        let result = condition.fenceDevices[victim.name.rawValue] == false ? "failed its last test" : "has no recent test"
+        let test = "the fence device \(result) from \(node.name). Run: apus node fencing \(victim.name) --test"
+        if includesNFS, victim.fenceDevice != nil { return "A VM on NFS needs a power-off of its host, and \(test)" }
+        guard let unreserved = condition.volumes.first(where: { $0.access == .unreserved && reservable.contains($0.disk) }) else {
             return "\(node.name) is not registered with all volumes yet."
         }
         let cause = "The volume \(unreserved.label) is reserved by another system or does not support persistent reservations"
         guard victim.fenceDevice != nil else { return "\(cause), and \(victim.name) has no fence device and no watchdog." }
-        let result = condition.fenceDevices[victim.name.rawValue] == false ? "failed its last test" : "has no recent test"
-        return "\(cause), and the fence device \(result) from \(node.name). Run: apus node fencing \(victim.name) --test"
+        return "\(cause), and \(test)"
     }
 }

@@ -26,6 +26,8 @@ public struct LostNodeAssessment: Hashable, Sendable {
     /// Why a lost node is fenced.
     public enum FenceReason: Hashable, Sendable {
         case noHeartbeat, heartbeatStopped, heartbeatUnreadable, requested, limitReached, noRunningVMs, networkLost
+        /// An earlier fence has left the volumes on NFS.
+        case partlyFenced
     }
 
     /// The result for one moment.
@@ -70,6 +72,8 @@ public struct LostNodeAssessment: Hashable, Sendable {
     public mutating func verdict(
         on node: ClusterNode, _ facts: Facts, in state: ClusterState, at now: Duration, wallTime: WallTime
     ) -> Verdict {
+        // Its heartbeat on NFS can still advance, but its guests have lost their lease.
+        if node.isPartlyFenced == true { return Verdict(isIsolated: nil, fence: .partlyFenced) }
         let minimum = node.isIsolated == true ? HeartbeatTiming.isolatedTimeout : .zero
         let hasStopped = facts.observations.contains { $0.map { $0.unchangedFor >= max($0.timeout(in: state), minimum) } ?? false }
         let isAlive =

@@ -22,6 +22,7 @@ struct NodeFindings {
             checkResources(of: node, condition)
             checkLinks(of: node, condition)
         }
+        checkShares()
         problems += BackendFindings.problems(in: state, conditions: self.conditions)
         for (network, pairs) in brokenLinks { attribute(pairs, on: network) }
         if state.witness.witness != .none, state.witness.condition == .lost {
@@ -126,6 +127,18 @@ struct NodeFindings {
         }
         for facility in HostFacility.allCases where facility.isAlwaysNeeded {
             if let fault = condition.facilityFaults?[facility.rawValue] { append(fault, as: .node) }
+        }
+    }
+
+    /// Reports each failed share once, with all nodes that cannot use it.
+    private mutating func checkShares() {
+        for name in (cluster.shares ?? [:]).keys.sorted() {
+            let failures = conditions.compactMapValues { $0.shareFaults?[name.rawValue] }.sorted { $0.key < $1.key }
+            guard let first = failures.first else { continue }
+            let users = cluster.users(ofShare: name)
+            let nodes = abbreviatedList(failures.map { cluster.name(of: $0.key) })
+            let message = "Share \(name) has failed on \(nodes)." + (users.isEmpty ? "" : " It stores \(abbreviatedList(users)).")
+            problems.append(.init(.storage, .warning, message, remedy: "\(first.value) See: apus share list"))
         }
     }
 

@@ -41,6 +41,7 @@ public func apply(
     case .nodeLate(let node): try state.nodeLate(node, at: place)
     case .setIsolated(let node, let loss, let isIsolated): try state.setIsolated(node, isIsolated, loss: loss, at: place)
     case .requestFence(let node): try state.requestFence(node, at: place)
+    case .recordPartialFence(let node, let reason, let loss): try state.recordPartialFence(of: node, reason, loss: loss, at: place)
     case .pauseNode(let node, let drain, let reason, let untilUp, let savesVMs):
         try state.pauseNode(node, drain: drain, untilUp: untilUp, reason, at: place)
         state.nodes[node]?.savesVMs = savesVMs

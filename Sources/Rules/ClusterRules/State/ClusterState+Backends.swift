@@ -23,7 +23,12 @@ extension ClusterState {
     /// Why a backend disk cannot be the witness; nil for other disks.
     public func witnessProblem(of disk: DiskID) -> String? {
         guard let backend = backends?[disk] else { return nil }
-        let cause = backend.local == nil ? "Ceph can stall while a node fails" : "only one node can access it"
+        let cause =
+            switch backend {
+            case .local: "only one node can access it"
+            case .rbd: "Ceph can stall while a node fails"
+            case .nfs: "NFS has no reservations"
+            }
         return "The \(BackendSummary(backend)) cannot be the witness, because \(cause). Use a SAN LUN, or --witness share:/PATH."
     }
 
@@ -39,6 +44,7 @@ extension ClusterState {
             if let problem = localDiskProblem { throw .invalidSetting(problem) }
             guard node(named: local.node) != nil else { throw .invalidSetting("\(local.node) is not a cluster member.") }
         }
+        if let problem = backend.nfs.flatMap(problem(storing:)) { throw .invalidSetting(problem) }
         backends = (backends ?? [:]).merging([id: backend]) { $1 }
         recordEvent(.backendAdded, with: backend.eventFields(id), at: place)
     }

@@ -123,7 +123,7 @@ extension ClusterState {
         }
         guard destination.presence == .up else { throw .nodeIsDown(destination.name, destination.presence) }
         if change.cause == .failover, let source = nodes[change.from] {
-            guard source.presence.isHarmless else { throw .nodeMayStillWrite(source.name) }
+            guard isHarmless(source, to: machine.machine) else { throw .nodeMayStillWrite(source.name) }
         }
         machines[change.machine]?.owner = change.to
         machines[change.machine]?.epoch = change.epoch

@@ -32,9 +32,12 @@ extension ClusterState {
 
     private func requireUnused(_ name: ShareName, to action: String) throws(CommandRejection) {
         guard let user = users(ofShare: name).first else { return }
-        let remedy = witnessShare == name ? "Change the witness first." : "Remove the repository first. Its backups are kept."
+        var remedy = witnessShare == name ? "Change the witness first." : "Remove the repository first. Its backups are kept."
+        if !disks(onShare: name).isEmpty { remedy = "Drain and remove it first, with `apus disk drain` and `apus disk remove`." }
         throw .invalidSetting("Cannot \(action) share \(name), because it stores \(user). \(remedy)")
     }
+
+    private func disks(onShare name: ShareName) -> [DiskID] { (backends ?? [:]).filter { $0.value.nfs?.share == name }.keys.sorted() }
 
     /// The share that contains the witness; nil if the witness is elsewhere.
     public var witnessShare: ShareName? {
@@ -43,7 +46,8 @@ extension ClusterState {
 
     /// What the cluster stores on a share, such as "the witness" and "the backup repository PATH".
     public func users(ofShare name: ShareName) -> [String] {
-        (witnessShare == name ? ["the witness"] : [])
+        let stored = disks(onShare: name).map { id in volumes[id].map { "the volume \($0)" } ?? "the disk \(id)" }
+        return stored + (witnessShare == name ? ["the witness"] : [])
             + (backups?.locations ?? []).filter { ShareName(containing: $0) == name }.map { "the backup repository \($0)" }
     }
 
@@ -51,13 +55,14 @@ extension ClusterState {
     public func directory(on share: FileShare) -> String {
         switch share.use {
         case .backups: "\(share.name.mountPoint)/apus-backups"
+        case .volumes: NFSFile.directory(on: share.name)
         case .witness: "\(share.name.mountPoint)/apus-witness-\(identity?.id.uuidString.prefix(8).lowercased() ?? "")"
         }
     }
 
     /// Why a directory cannot be the witness; nil if it can, or if it is not on a share of the cluster.
     public func witnessProblem(ofDirectory path: String) -> String? {
-        guard let name = ShareName(containing: path), shares?[name]?.share.use == .backups else { return nil }
+        guard let name = ShareName(containing: path), shares?[name]?.share.use ?? .witness != .witness else { return nil }
         return
             "Share \(name) is mounted with caching, which is unsafe for a witness. Add a share for the witness. It can use the same export."
     }
