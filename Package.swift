@@ -132,6 +132,8 @@ let package = Package(
                 "ClusterModel", "Executors", crypto, cryptoExtras, nioCore, nioFoundation, nioHTTP1,
                 .product(name: "AsyncHTTPClient", package: "async-http-client"),
             ]),
+        // The accounts and groups of Active Directory and LDAP servers.
+        library("Clients/LDAP", ["CLDAP", "ClusterModel", "Executors"]),
         library("Clients/NBD"),
         library("Clients/NBDClient", ["CNBD", "Executors", "UnixSockets"]),
         // What a cloud image is told at its first start.
@@ -247,7 +249,7 @@ let package = Package(
             "Node/NodeUsers",
             [
                 "ClusterAPI", "ClusterModel", "ClusterRules", "DurableFiles", "Executors", "Membership", "NodeContext", "NodeIdentity",
-                "OpenIDConnect", "PAM", "CCrypt", "CLDAP", crypto, cryptoExtras, logging,
+                "OpenIDConnect", "LDAP", "PAM", "CCrypt", crypto, cryptoExtras, logging,
             ]),
         library(
             "Node/VMProcess",
@@ -404,6 +406,7 @@ let package = Package(
         tests("QMPTests", ["TestSupport", "QMP", "UnixSockets", nioCore, nioPosix], exclude: ["Transcripts"]),
         tests("NodeIdentityTests", ["TestSupport", "NodeIdentity"]),
         tests("OpenIDConnectTests", ["TestSupport", "ClusterModel", "OpenIDConnect", crypto, cryptoExtras]),
+        tests("LDAPTests", ["ClusterModel", "LDAP", "SeededRandom"]),
         tests("SiteLinkTests", ["ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "SiteLink", logging]),
         tests("PAMTests", ["TestSupport", "PAM"]),
         tests(

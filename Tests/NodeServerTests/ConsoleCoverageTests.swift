@@ -35,6 +35,8 @@ struct ConsoleCoverageTests {
         "report diff": "Changes from", "report list": "Validation reports", "report show": "Validation reports",
         "support bundle": "Download support bundle",
         "user add": "Add user…", "user list": "Users", "user remove": "Remove…", "user remove-token": "Remove",
+        "user directory show": "Directory", "user directory set": "Edit directory…", "user directory test": "Test directory…",
+        "user directory remove": "Remove directory…",
         "user 2fa": "Two-factor authentication…", "user role": "Edit role or password…",
         "user set": "Edit role or password…", "user token": "Create API token…", "validate": "Validate configuration…",
         "vm backup": "Back up…", "vm clone": "Clone…", "vm deploy": "Deploy VMs…", "vm delete": "Delete…", "vm list": "All VMs",

@@ -57,6 +57,14 @@ struct FakeAuthority: SignInAuthority {
         cluster.codes.withLock { _ = $0.insert(name.rawValue) }
         return Samples.recoveryWords
     }
+    /// The directory has the account zoe, whose logins need a domain.
+    var hasDirectory: Bool { true }
+    func isForDirectory(_ login: DirectoryLogin) async -> Bool { login.domain != nil || login.suffix != nil }
+    func user(_ login: DirectoryLogin, password: Secret) async throws(APIError) -> SignedInUser? {
+        login.shortName == "zoe" ? try await user(UserName(unchecked: "zoe"), password: password) : nil
+    }
+    func accessProblem(of name: UserName) async -> String? { nil }
+    func accessProblem(ofToken token: String) async -> String? { nil }
     var signOnName: String? { "login.example.org" }
     func beginSignOn(returningTo place: String) async throws(APIError) -> SignOnBeginning {
         SignOnBeginning(address: "https://login.example.org/?back=\(place)", state: "s", attempt: "a")

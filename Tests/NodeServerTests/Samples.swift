@@ -250,6 +250,29 @@ enum Samples {
     static let provider = SignOnProvider(
         issuer: "https://login.example.org", client: "apus", secret: Secret("topsecret"),
         groups: [.init(name: "shop", role: .operator, tags: [MachineTag(unchecked: "shop")])])
+    static let directorySettings = {
+        var settings = DirectorySettings(
+            schema: .ldap, servers: ["ldaps://ldap.example.org"], baseDN: "dc=example,dc=org", bindDN: "cn=apus,dc=example,dc=org",
+            bindPassword: Secret("topsecret"), groups: [.init(name: "lab", role: .operator, tags: [MachineTag(unchecked: "directory")])])
+        (settings.caCertificates, settings.userAttribute, settings.userFilter) = ("PEM", "uid", "(objectClass=person)")
+        (settings.requiresSecondFactor, settings.checkIntervalSeconds, settings.gracePeriodSeconds) = (true, 30, 300)
+        return settings
+    }()
+    private static let directoryUser = {
+        var status = user
+        (status.signsInWithDirectory, status.accessProblem) = (true, DirectoryDenial.disabled.explanation)
+        return status
+    }()
+    private static let directory: [any Described] = [
+        SignInWays(provider: nil, hasDirectory: true), directoryUser,
+        DirectoryReport(settings: directorySettings, node: n1, lastCheck: moment, problems: [.init(node: n2, message: "No response.")]),
+        DirectoryRequest(settings: directorySettings, force: true), DirectoryTestRequest(settings: directorySettings, user: "anna"),
+        DirectoryTestReport(
+            node: n1, servers: [.init(name: "ldaps://ldap.example.org", problem: "No response.")],
+            groups: [.init(name: "lab", dn: "cn=lab")],
+            user: .init(
+                dn: "uid=anna", groups: directorySettings.groups, rights: .init(role: .reader, tags: user.tags), explanation: "Why.")),
+    ]
     static let secondFactor = SecondFactorRequest(key: Secret("GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ"), code: "123456")
     static let recoveryWords = RecoveryWords(words: ["abcd-efgh-ijkl-mnop"])
     static let userRequest = UserRequest(
@@ -380,7 +403,7 @@ enum Samples {
 
     /// A value for every place in the table that takes or gives one, and every case of the enums that have them.
     static let all: [any Described] =
-        values + pairing + apply + replication + rehearsals + [
+        values + pairing + apply + replication + rehearsals + directory + [
             VMStatus(machine: machine, state: .stopped, owner: nil, epoch: 0), FrameReply(firstFrameMilliseconds: nil),
             CreateMachineRequest(definition: definition), Firmware.bios, Firmware.uefi, VMSettings.table,
             SiteFailoverRequest(vms: VMSelection(names: [siteFailover.vm]), point: "1f", force: true),
@@ -397,7 +420,7 @@ enum Samples {
         + cases(of: Verdict.self)
         + cases(of: ClusterChange.Kind.self) + cases(of: ClusterChange.Outcome.self) + cases(of: Membership.State.self)
         + cases(of: JoinState.Phase.self) + cases(of: MemberOrder.Action.self) + consoles + cases(of: UserRole.self)
-        + cases(of: ClusterTask.Kind.self) + cases(of: ClusterTask.Outcome.self)
+        + cases(of: ClusterTask.Kind.self) + cases(of: ClusterTask.Outcome.self) + cases(of: DirectorySettings.Schema.self)
 
     private static let consoles: [any Described] = [
         SiteMoveRequest(site: SiteName(unchecked: "dr"), node: NodeName(unchecked: "n2"), restart: true),

@@ -73,10 +73,11 @@ struct IDTokenTests {
                 .init(name: "all", role: .reader), .init(name: "shop", role: .operator, tags: [shop]),
                 .init(name: "bar", role: .operator, tags: [bar]), .init(name: "operations", role: .operator),
             ])
-        #expect(provider.mistake == nil && provider.rights(of: ["other"]) == nil)
-        #expect(provider.rights(of: ["all", "shop"])?.tags == [shop] && provider.rights(of: ["all", "shop"])?.role == .operator)
-        #expect(provider.rights(of: ["bar", "shop"])?.tags == [bar, shop])
-        #expect(provider.rights(of: ["bar", "operations"])?.tags == [])
+        #expect(provider.mistake == nil && provider.groups.rights(of: ["other"]) == nil)
+        #expect(
+            provider.groups.rights(of: ["all", "shop"])?.tags == [shop] && provider.groups.rights(of: ["all", "shop"])?.role == .operator)
+        #expect(provider.groups.rights(of: ["bar", "shop"])?.tags == [bar, shop])
+        #expect(provider.groups.rights(of: ["bar", "operations"])?.tags == [])
         #expect(SignOnProvider(issuer: "http://login.example.org", client: "apus", secret: nil, groups: provider.groups).mistake != nil)
     }
 }

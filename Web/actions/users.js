@@ -10,9 +10,12 @@ import { order } from '../state/orders.js'
  * @param {() => void} reload called after a change
  * @returns {Action[][]}
  */
-export const userActions = ({ name, signsInWithHost, hasSecondFactor, needsSecondFactor }, session, reload) => [
+export const userActions = ({ name, signsInWithHost, signsInWithDirectory, hasSecondFactor, needsSecondFactor }, session, reload) => [
   [
-    { label: 'Edit role or password…', key: 'e', to: pageOf('users', name, 'change') },
+    {
+      label: 'Edit role or password…', key: 'e', to: pageOf('users', name, 'change'),
+      reason: signsInWithDirectory ? 'The directory determines the role and the password.' : undefined,
+    },
     { label: 'Create API token…', key: 't', to: pageOf('users', name, 'token'), reason: session?.cluster ? undefined : 'Not available on a standalone node.' },
   ],
   [

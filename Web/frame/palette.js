@@ -100,6 +100,7 @@ const pages = [
   { label: 'Notifications', icon: 'receiver', to: pageOf('receivers'), role: 'administrator' },
   { label: 'Audit log', icon: 'tasks', to: pageOf('audit'), role: 'administrator' },
   { label: 'Users', icon: 'user', to: pageOf('users'), role: 'administrator' },
+  { label: 'Directory (Active Directory, LDAP)', icon: 'user', to: pageOf('directory'), role: 'administrator' },
   { label: 'Manual', icon: 'help', to: pageOf('manual'), isForSome: true },
 ]
 

@@ -26,10 +26,10 @@ export async function renewSession() {
 }
 
 /**
- * The provider where one can sign in, too.
- * @returns {Promise<string | undefined>}
+ * The identity provider and the directory with which users can also sign in.
+ * @returns {Promise<SignInWays>}
  */
-export const otherWay = async () => (await fetch(`${path}/ways`).then(answer => answer.json()).catch(() => undefined))?.provider
+export const signInMethods = () => fetch(`${path}/ways`).then(answer => answer.json()).catch(() => ({}))
 
 /** @param {string} user @param {string} password @param {string} [code] of a second factor */
 export const signIn = (user, password, code) => begin(path, { user, password, code })

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { newPlanForm, repositoryRequestOf } from '../state/backup-plan.js'
+import { directoryFormOf, directorySettingsOf } from '../state/directory-form.js'
 import { networkFormOf, networkOf, networkProblems } from '../state/network-form.js'
 import { readinessWarning } from '../words/policy.js'
 
@@ -32,4 +33,17 @@ test('A repository request has only the fields that its location uses', () => {
 test('A port check with an address but no subnet has a warning', () => {
   for (const text of ['port:192.0.2.5:389', 'port:192.0.2.5/32:389']) assert.match(readinessWarning(text), /192\.0\.2\.5\/24:389/)
   for (const text of [undefined, 'agent', '60s', 'port:389', 'port:192.0.2.5/24:389']) assert.equal(readinessWarning(text), undefined)
+})
+
+test('The directory form preserves the settings, and sends no hidden or empty field', () => {
+  const settings = {
+    schema: 'ldap', servers: ['ldaps://a', 'ldap://b'], baseDN: 'dc=org', bindDN: 'cn=apus,dc=org', caCertificates: 'PEM\n', userAttribute: 'cn',
+    userFilter: '(a=b)', requiresSecondFactor: true, checkIntervalSeconds: 5, gracePeriodSeconds: 10,
+    groups: [{ name: 'cn=a,dc=org', role: 'operator', tags: ['bar', 'shop'] }, { name: 'VM Admins', role: 'administrator' }],
+  }
+  const form = directoryFormOf(settings)
+  assert.deepEqual(sent(directorySettingsOf(form)), settings)
+  const groups = [{ name: 'a', role: 'administrator', tags: 'shop' }, { name: ' ', role: 'reader', tags: '' }]
+  assert.deepEqual(sent(directorySettingsOf({ ...directoryFormOf(), userAttribute: 'cn', groups })),
+    { schema: 'active-directory', servers: [], baseDN: '', bindDN: '', groups: [{ name: 'a', role: 'administrator' }] })
 })

@@ -42,6 +42,7 @@ import { AddSite, CreateSiteToken, EditSite } from '../wizards/site.js'
 import { SiteFailover } from '../wizards/site-failover.js'
 import { SiteMove } from '../wizards/site-move.js'
 import { UpdateHosts } from '../wizards/update-hosts.js'
+import { EditDirectory } from '../wizards/directory.js'
 import { AddUser, ChangeUser } from '../wizards/user.js'
 import { MakeToken } from '../wizards/user-token.js'
 import { Validate } from '../wizards/validate.js'
@@ -72,6 +73,7 @@ import { ScreenPage } from './screen-page.js'
 import { SerialPage } from './serial-page.js'
 import { Storage } from './storage.js'
 import { TaskHistory } from './task-history.js'
+import { Directory } from './directory.js'
 import { Users } from './users.js'
 import { WhatIf } from './what-if.js'
 
@@ -105,6 +107,8 @@ const guarded = {
   'users/change': ['administrator', 'edit users'],
   'users/token': ['administrator', 'create API tokens'],
   'add-user': ['administrator', 'add users'],
+  directory: ['administrator', 'view the directory settings'],
+  'edit-directory': ['administrator', 'edit the directory settings'],
   receivers: ['administrator', 'view notification receivers'],
   'add-receiver': ['administrator', 'add notification receivers'],
   'create-backup-plan': ['administrator', 'create backup plans'],
@@ -209,6 +213,8 @@ export function pageAt([place = '', name, part], query) {
     case 'create-network': return h(NetworkEditor, { key })
     case 'events': return h(Events)
     case 'receivers': return name ? h(ChangeReceiver, { key, name }) : h(Receivers)
+    case 'directory': return h(Directory)
+    case 'edit-directory': return h(EditDirectory)
     case 'add-receiver': return h(AddReceiver)
     case 'fencing': return h(FencingOrder)
     case 'backups': return part === 'edit' ? h(PlanEditor, { key, name }) : h(Backups)

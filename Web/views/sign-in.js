@@ -3,7 +3,7 @@ import { h, useEffect, useState } from '../parts/element.js'
 import { HelpLink } from '../parts/help-link.js'
 import { useDialog } from '../parts/question.js'
 import { Sign } from '../parts/sign.js'
-import { otherWay, signIn } from '../state/session.js'
+import { signIn, signInMethods } from '../state/session.js'
 import { useStore } from '../state/store.js'
 
 const birds = [1, 2, 3, 4, 5]
@@ -26,8 +26,8 @@ export function SignInOver() {
 function SignInForm({ title, text }) {
   const [refused, setRefused] = useState(/** @type {import('../state/session.js').Refused | undefined} */ (undefined))
   const [hasCode, setHasCode] = useState(false)
-  const [provider, setProvider] = useState(/** @type {string | undefined} */ (undefined))
-  useEffect(() => { otherWay().then(setProvider) }, [])
+  const [{ provider, hasDirectory }, setMethods] = useState(/** @type {SignInWays} */ ({}))
+  useEffect(() => { signInMethods().then(setMethods) }, [])
   const problem = refused && !refused.needsCode
   const [isBusy, setBusy] = useState(false)
   const submit = async (/** @type {Heard<SubmitEvent, HTMLFormElement>} */ event) => {
@@ -52,7 +52,8 @@ function SignInForm({ title, text }) {
     problem && h('p.bad', { id: 'problem', role: 'alert' }, h(Sign, { name: 'bad', tone: 'bad' }), ' ', refused.text),
     h('button.button.is-primary', { disabled: isBusy }, 'Sign in'),
     provider && h('a.button', { href: '/v1/session/provider' }, `Sign in with ${provider}`),
-    h('p.small.quiet', 'Ask an administrator for an account. To create the first account, run on a node: ',
+    hasDirectory ? h('p.small.quiet', 'Sign in with your directory account, or as a user of the cluster.') : h('p.small.quiet',
+      'Ask an administrator for an account. To create the first account, run on a node: ',
       h('code', 'apus user add NAME --role administrator')),
     h(HelpLink, { topic: 'sign-in' }))
 }

@@ -21,7 +21,10 @@ export function Users() {
   return h(Page, {
     title: 'Users', subject: chosen?.name ?? 'Users', shell: 'apus user list',
     note: chosen ? undefined : 'Select a user to see the available actions.',
-    actions: [...chosen ? userActions(chosen, session, reload) : [], [{ label: 'Add user…', key: 'a', to: pageOf('add-user') }]],
+    actions: [...chosen ? userActions(chosen, session, reload) : [], [
+      { label: 'Add user…', key: 'a', to: pageOf('add-user') },
+      { label: 'Active Directory or LDAP', to: pageOf('directory'), reason: session?.cluster ? undefined : 'Not available on a standalone node.' },
+    ]],
   },
     h(Heading, { title: 'Users', note: 'Users can sign in on any node.' }),
     !users ? h('p.quiet', linked(problem) ?? 'Loading…') : h('table.choose',
@@ -31,8 +34,9 @@ export function Users() {
           type: 'radio', name: 'user', 'aria-label': user.name, checked: user === chosen, onChange: () => setName(user.name),
         })),
         h('th', { scope: 'row' }, h('b', user.name), user.name === session?.user && h('span.quiet', ', you')),
-        h('td', h('b', roles[user.role].title), h('br'), h('small.quiet', reachOf(user) ?? roles[user.role].may)),
-        h('td.less', user.signsInWithHost ? 'Host (PAM)' : user.signsInWithProvider ? 'Single sign-on' : 'Password', factorOf(user)))))),
+        h('td', h('b', user.accessProblem ? 'No access' : roles[user.role].title), h('br'),
+          h('small.quiet', user.accessProblem ?? reachOf(user) ?? roles[user.role].may)),
+        h('td.less', methodOf(user), factorOf(user)))))),
     users && h('section',
       h('h2.subhead', 'API tokens', h('span.quiet', 'An API token lets a program act on behalf of a user.')),
       tokens.length === 0 ? h('p.quiet', 'No API tokens. Select a user to create one.') : h('table',
@@ -47,6 +51,10 @@ export function Users() {
             onClick: () => removeToken(user.name, token.label).then(reload),
           }, 'Remove…'))))))))
 }
+
+/** @param {UserStatus} user */
+const methodOf = ({ signsInWithHost, signsInWithProvider, signsInWithDirectory }) =>
+  signsInWithHost ? 'Host (PAM)' : signsInWithProvider ? 'Single sign-on' : signsInWithDirectory ? 'Directory' : 'Password'
 
 /** @param {UserStatus} user */
 const factorOf = ({ hasSecondFactor, needsSecondFactor }) =>

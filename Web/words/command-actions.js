@@ -119,6 +119,8 @@ export const commandActions = [
   ['replica test', 'Test failover…', 'test-failover'],
   ['(?:site list|replica (?:list|points|rehearsal))', 'Replication', 'replication', 'view'],
 
+  ['user directory set', 'Edit directory…', 'edit-directory'],
+  ['user directory (?:show|test)', 'Directory', 'directory', 'view'],
   ['user set *', 'Edit role or password…', 'users/*/change'],
   ['user token *', 'Create API token…', 'users/*/token'],
   ['user (?:list|remove)', 'Users', 'users', 'view'],

@@ -91,6 +91,8 @@ export const helpSections = {
   users: 'users.md',
   'users/token': 'api.md#api-tokens',
   'add-user': 'users.md',
+  directory: 'directory.md',
+  'edit-directory': 'directory.md#connect-a-directory',
   password: 'users.md',
   'second-factor': 'users.md#two-factor-authentication',
 }

@@ -9,6 +9,6 @@ export const roles = {
 
 /**
  * For which machines a role holds; undefined for all that there is.
- * @param {UserStatus} user
+ * @param {{ tags?: string[] }} user or group
  */
 export const reachOf = ({ tags }) => tags && `Limited to VMs with the tag ${listed(tags, 'or')}`

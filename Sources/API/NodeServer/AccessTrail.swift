@@ -27,7 +27,7 @@ final class AccessTrail: Sendable {
 
     /// - Parameter user: As it was given; only a name that users can have is told, so that nobody writes into the log what he likes.
     func refused(_ user: String?, from address: CallerAddress, _ logger: Logger) {
-        let name = user.flatMap { try? UserName($0) }?.rawValue
+        let name = user.flatMap(DirectoryLogin.init)?.name.rawValue
         logger.warning("sign-in refused", metadata: Self.facts(name ?? "-", address))
         let others = refusals.withLock { refusals -> Int? in
             if let toldAt = refusals.toldAt, ContinuousClock.now - toldAt < Self.leastPause {

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Foundation
 import Membership
 import NodeContext
@@ -16,7 +17,7 @@ extension UserService: SignInAuthority {
                 guard try await hostPasswords.isRight(password.exposed, of: name.rawValue) else { return nil }
             } catch { throw self.error(.unreachable, "\(error)") }
         case .password(let hash): guard try await hashing({ try hash.matches(password) }) else { return nil }
-        case .provider, nil:
+        case .provider, .directory, nil:
             _ = try await hashing { try PasswordHash.ofNobody.matches(password) }
             return nil
         }
@@ -61,7 +62,7 @@ extension UserService: SignInAuthority {
 
     public func user(_ name: UserName) async -> SignedInUser? {
         // What cannot be read lets nobody in.
-        guard let user = (try? await knownUsers())?[name], await isWelcome(user) else { return nil }
+        guard let stored = (try? await knownUsers())?[name], let user = await withCurrentRights(stored) else { return nil }
         return await signedIn(user)
     }
 
@@ -74,12 +75,18 @@ extension UserService: SignInAuthority {
             lacksSecondFactor: user.needsSecondFactor == true && user.secondFactor == nil)
     }
 
-    /// Whoever signs in with the host's password is gone with the account there, and so are the tokens; people of a provider are gone with that.
-    private nonisolated func isWelcome(_ user: ClusterUser) async -> Bool {
+    /// Returns a user with the rights that apply now; nil if the host, the identity provider or the directory grants no access.
+    private nonisolated func withCurrentRights(_ user: ClusterUser) async -> ClusterUser? {
         switch user.credential {
-        case .password: true
-        case .host: await hostAccounts.isOpen(user.name.rawValue)
-        case .provider(let issuer, _): await context.engine.view?.state.signOn?.issuer == issuer
+        case .password: return user
+        case .host: return await hostAccounts.isOpen(user.name.rawValue) ? user : nil
+        case .provider(let issuer, _): return await context.engine.view?.state.signOn?.issuer == issuer ? user : nil
+        case .directory:
+            guard case .granted(let rights) = await directoryAccess(of: user) else { return nil }
+            var current = user
+            (current.role, current.tags) = (rights.role, rights.tags)
+            if await context.engine.view?.state.directory?.requiresSecondFactor == true { current.needsSecondFactor = true }
+            return current
         }
     }
 
@@ -88,7 +95,9 @@ extension UserService: SignInAuthority {
         let (hash, now) = (Self.hash(of: token), WallTime(Date()))
         for user in users.values {
             guard let found = user.tokens.first(where: { $0.hash == hash }) else { continue }
-            guard found.expiresAt.map({ now < $0 }) ?? true, user.hasCurrentSignIn(at: now), await isWelcome(user) else { return nil }
+            guard found.expiresAt.map({ now < $0 }) ?? true, user.hasCurrentSignIn(at: now), let user = await withCurrentRights(user) else {
+                return nil
+            }
             var signedIn = await signedIn(user)
             signedIn.role = min(found.role, user.role)
             return signedIn

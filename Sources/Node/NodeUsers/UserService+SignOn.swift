@@ -43,8 +43,7 @@ extension UserService {
         let credential = ClusterUser.Credential.provider(issuer: settings.issuer, subject: identity.subject)
         let known = try await knownUsers()[name]
         guard known == nil || known?.credential == credential else {
-            throw error(
-                .forbidden, "Another user named \(name) already exists. An administrator can remove that user: apus user remove \(name)")
+            throw error(.forbidden, ClusterUser.nameConflict(name))
         }
         // A missing claim can be a mistake in the provider's settings, so the user and the tokens stay.
         guard let groups = identity.groups else {
@@ -53,7 +52,7 @@ extension UserService {
                 "The identity provider sent no \"\(settings.groupsClaim)\" claim for \(name). "
                     + "Ask an administrator to check your groups, and the options --groups-claim and --scope of: apus user sso")
         }
-        guard let rights = settings.rights(of: groups) else {
+        guard let rights = settings.groups.rights(of: groups) else {
             // He had some, perhaps: sessions and tokens go with them.
             if known != nil { try await removeUser(name) }
             throw error(.forbidden, "None of the groups of \(name) is mapped to a role. Contact a cluster administrator.")

@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Crypto
+import Executors
 import Foundation
 import Logging
 import Membership
@@ -11,7 +12,16 @@ import NodeIdentity
 /// Who may sign in. A member has the cluster's users; a free node has its own, who come along when it forms a cluster.
 extension UserService {
     public func users() async throws(APIError) -> [UserStatus] {
-        try await knownUsers().values.sorted { $0.name < $1.name }.map(Self.status)
+        let users = try await knownUsers().values.sorted { $0.name < $1.name }
+        let access = await users.filter { $0.directoryID != nil }.mapAtOnce { await self.directoryAccess(of: $0) }
+        let requiresSecondFactor = await context.engine.view?.state.directory?.requiresSecondFactor == true
+        return users.map { user in
+            var status = Self.status(of: user)
+            guard let access = access[user] else { return status }
+            status.accessProblem = problem(with: access)
+            if requiresSecondFactor { status.needsSecondFactor = true }
+            return status
+        }
     }
 
     public func setUser(_ name: UserName, _ request: UserRequest, expecting revision: Revision?) async throws(APIError) -> UserStatus {
@@ -91,6 +101,7 @@ extension UserService {
             tokens: user.tokens.map { .init(label: $0.label, role: $0.role, expires: $0.expiresAt?.date) }, tags: user.tags,
             hasSecondFactor: user.secondFactor.map { _ in true }, needsSecondFactor: user.needsSecondFactor)
         if case .provider = user.credential { status.signsInWithProvider = true }
+        if user.directoryID != nil { status.signsInWithDirectory = true }
         status.revision = user.revision
         return status
     }

@@ -58,6 +58,7 @@ struct EventCodeTests {
         events += try BackendRulesTests.events()
         events += try PendingStartTests.events() + AcknowledgmentTests.events()
         events += try ShareTests.events()
+        events += try DirectoryUserTests.events()
         // A cluster is created at level 1.
         #expect(
             Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue))

@@ -11,7 +11,7 @@ struct Page: CustomStringConvertible, Sendable {
         "nodes", "nodes/n1", "nodes/n1/drain", "nodes/n1/fencing", "add-node", "fencing", "balance", "backups", "quorum", "storage",
         "add-volume", "connect-san", "create-backup-plan", "machines/web1/backups",
         "images", "add-image", "networks", "events", "reports", "validate", "users", "users/anna/change", "users/anna/token", "add-user",
-        "receivers",
+        "receivers", "directory", "edit-directory",
         "add-receiver", "password", "maintenance", "update-hosts", "restore", "machines/nobody",
         "create-network", "repositories", "add-repository", "machines/web1/verify",
         "tasks", "audit", "what-if?nodes=n2", "balancing", "apply", "machines/web1/convert-disks",

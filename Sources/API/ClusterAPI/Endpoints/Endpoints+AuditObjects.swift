@@ -61,7 +61,7 @@ extension Endpoints {
         shutDownCluster.description, saveCluster.description, updateCluster.description, cancelUpdate.description,
         destroyCluster.description, setQuorum.description, forceQuorum.description, setMemory.description, setBalancing.description,
         setFencingOrder.description, setSignOn.description, noteEvent.description, restoreCluster.description, backUpCluster.description,
-        backupKey.description, export.description,
+        backupKey.description, export.description, setDirectory.description, removeDirectory.description, testDirectory.description,
     ]
 
     /// The endpoints that act on the node that receives the request. Peer and join endpoints do so by default.

@@ -36,6 +36,18 @@ public protocol SignInAuthority: Sendable {
     func endSession(_ id: UUID, until end: Date) async
     /// What the nodes of the cluster have in common to let each other's sessions in, and nobody else has; nil while there is none.
     var passKey: [UInt8]? { get async }
+    /// Whether a directory is configured.
+    var hasDirectory: Bool { get async }
+    /// Whether the directory checks the password for this name. It does not if another kind of user has the name. Never waits.
+    func isForDirectory(_ login: DirectoryLogin) async -> Bool
+    /// Checks a password with the directory, and creates or updates the user.
+    ///
+    /// - Returns: nil if the account does not exist or has no access, or if the password is wrong.
+    func user(_ login: DirectoryLogin, password: Secret) async throws(APIError) -> SignedInUser?
+    /// Explains why a directory user has no access; nil for all other users.
+    func accessProblem(of name: UserName) async -> String?
+    /// Explains why the directory user who owns an API token has no access; nil for all other tokens.
+    func accessProblem(ofToken token: String) async -> String?
 }
 
 /// A user of whom it is known that it is the one.

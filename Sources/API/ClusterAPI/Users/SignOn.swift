@@ -35,7 +35,12 @@ public struct SignOnBeginning: Hashable, Sendable {
 public struct SignInWays: Hashable, Described {
     /// GET /v1/session/provider redirects to this provider.
     public var provider: String?
-    public init(provider: String?) { self.provider = provider }
+    /// Whether users can also sign in with an Active Directory or LDAP account. Absent means false.
+    public var hasDirectory: Bool?
+    public init(provider: String?, hasDirectory: Bool? = nil) {
+        self.provider = provider
+        self.hasDirectory = hasDirectory
+    }
 }
 
 extension SignOnProvider.Group: Described {

@@ -12,6 +12,10 @@ public struct UserStatus: Hashable, Described {
     public var tags: [MachineTag]?
     /// Whether the user signs in through an OpenID Connect provider. Absent means false.
     public var signsInWithProvider: Bool?
+    /// Whether the user signs in with an Active Directory or LDAP account. Absent means false.
+    public var signsInWithDirectory: Bool?
+    /// Why a directory user has no access. Absent if the user has access.
+    public var accessProblem: String?
     /// Whether the user has set up two-factor authentication. Absent means false.
     public var hasSecondFactor: Bool?
     /// Whether two-factor authentication is required for the user. Absent means false.

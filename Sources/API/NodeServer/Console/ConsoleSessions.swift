@@ -11,6 +11,8 @@ final class ConsoleSessions: CallerFinder {
     private let node: NodeName
     let seal: SessionSeal
     private let limits = SignInLimits()
+    /// Directory users have their own queue, so that a directory that hangs cannot delay local users.
+    private let directoryLimits = SignInLimits()
     private let ended: EndedSessions
     /// Passes of other nodes that were taken, until they would have ended. A restart forgets them: they last for an hour.
     private let taken = Mutex<[UUID: Date]>([:])
@@ -51,7 +53,8 @@ final class ConsoleSessions: CallerFinder {
                     + "`apus user token USER LABEL`.")
         }
         guard let user = await authority.user(bearing: String(words[1])) else {
-            throw APIError(.signedOut, "The API token is not valid: it was revoked, has expired, or belongs to another cluster.")
+            let problem = await authority.accessProblem(ofToken: String(words[1]))
+            throw APIError(.signedOut, problem ?? "The API token is not valid: it was revoked, has expired, or belongs to another cluster.")
         }
         return .user(user.name, user.role, user.sight)
     }
@@ -85,6 +88,10 @@ final class ConsoleSessions: CallerFinder {
         guard let claims = claims(in: request), !(await hasEnded(claims)), let name = try? UserName(claims.user) else {
             return "You are not signed in with this browser, or your session has ended."
         }
+        if let problem = await authority.accessProblem(of: name) { return problem }
+        if await directoryLogin(name.rawValue) != nil, await authority.user(name) != nil {
+            return "The session of \(name) ended because the directory account changed. Sign in again."
+        }
         return await authority.user(name) == nil ? "The user \(name) was removed." : "The password of \(name) was changed."
     }
 
@@ -110,24 +117,35 @@ final class ConsoleSessions: CallerFinder {
     ) async throws(APIError) -> (ConsoleSession, cookie: String) {
         try requireSameOrigin(request)
         let user = typed.user.trimmingCharacters(in: .whitespaces).lowercased()
-        guard let name = try? UserName(user), typed.password.exposed.count <= UserRequest.passwordLengths.upperBound else {
-            throw Self.wrong
-        }
-        guard let found = try await self.user(name, password: typed.password, code: typed.code, from: address) else {
+        guard typed.password.exposed.count <= UserRequest.passwordLengths.upperBound else { throw Self.wrong }
+        guard let found = try await self.user(user, password: typed.password, code: typed.code, from: address) else {
             throw typed.code == nil ? Self.wrong : Self.wrongCode
         }
-        return try await begin(Self.claims(of: name), found, for: request)
+        return try await begin(Self.claims(of: found.name), found, for: request)
     }
 
     /// - Returns: nil when the password or the code is wrong.
     private func user(
-        _ name: UserName, password: Secret, code: String?, from address: CallerAddress
+        _ text: String, password: Secret, code: String?, from address: CallerAddress
     ) async throws(APIError) -> SignedInUser? {
         let authority = authority
+        if let login = await directoryLogin(text) {
+            return try await directoryLimits.run(for: .init(network: address.network, user: login.shortName)) { () async throws(APIError) in
+                guard let found = try await authority.user(login, password: password) else { return SignedInUser?.none }
+                return try await authority.accepts(code, of: found.name) ? found : nil
+            }
+        }
+        guard let name = try? UserName(text) else { throw Self.wrong }
         return try await limits.run(for: .init(network: address.network, user: name.rawValue)) { () async throws(APIError) in
             guard let found = try await authority.user(name, password: password) else { return SignedInUser?.none }
             return try await authority.accepts(code, of: name) ? found : nil
         }
+    }
+
+    /// - Returns: nil if the directory does not check the password for this name.
+    private func directoryLogin(_ text: String) async -> DirectoryLogin? {
+        guard let login = DirectoryLogin(text), await authority.isForDirectory(login) else { return nil }
+        return login
     }
 
     /// - Returns: The header that makes the browser forget the session.
@@ -147,6 +165,9 @@ final class ConsoleSessions: CallerFinder {
     ) async throws(APIError) -> (ConsoleSession, cookie: String) {
         guard let (_, user) = await session(of: request) else { throw APIError(.signedOut, await ending(of: request)) }
         guard typed.password.exposed.count <= UserRequest.passwordLengths.upperBound else { throw Self.wrongPassword }
+        guard await directoryLogin(user.name.rawValue) == nil else {
+            throw APIError(.refused, "The password of \(user.name) is managed by the directory. Change it there.")
+        }
         let authority = authority
         let isRight = try await limits.run(for: .init(network: address.network, user: user.name.rawValue)) { () async throws(APIError) in
             try await authority.user(user.name, password: typed.password)
@@ -161,7 +182,8 @@ final class ConsoleSessions: CallerFinder {
     ) async throws(APIError) -> RecoveryWords {
         guard let (_, user) = await session(of: request) else { throw APIError(.signedOut, await ending(of: request)) }
         guard typed.password.exposed.count <= UserRequest.passwordLengths.upperBound else { throw Self.wrongPassword }
-        guard try await self.user(user.name, password: typed.password, code: typed.present, from: address) != nil else {
+        guard try await self.user(user.name.rawValue, password: typed.password, code: typed.present, from: address)?.name == user.name
+        else {
             throw typed.present == nil ? Self.wrongPassword : Self.wrongCode
         }
         return try await authority.setSecondFactor(of: user.name, SecondFactorRequest(key: typed.key, code: typed.code))

@@ -23,7 +23,8 @@ extension RequestScope {
         guard !tags.isEmpty, case .user(_, let role, _) = caller, role < .administrator else { return }
         // Of people who have been here, and of those who may come.
         let (users, groups) = (try await node.call(Endpoints.users), try await node.call(Endpoints.signOn).provider?.groups ?? [])
-        let decisive = Set((users.map(\.tags) + groups.map(\.tags)).flatMap { $0 ?? [] }).intersection(tags).sorted()
+        let directoryGroups = try await node.call(Endpoints.directory).settings?.groups ?? []
+        let decisive = Set((users.map(\.tags) + (groups + directoryGroups).map(\.tags)).flatMap { $0 ?? [] }).intersection(tags).sorted()
         if let tag = decisive.first { try requireAdministrator(to: "add or remove the tag \(tag), because it controls access to VMs") }
     }
 

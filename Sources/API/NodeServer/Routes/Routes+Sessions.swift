@@ -72,7 +72,8 @@ extension Routes {
 
     func addSignOnRoutes(to router: Router<APIContext>) {
         register(Endpoints.signInWays.description, router) { _, _ in
-            try .json(SignInWays(provider: await requireSessions().authority.signOnName))
+            let authority = try requireSessions().authority
+            return try .json(SignInWays(provider: await authority.signOnName, hasDirectory: await authority.hasDirectory ? true : nil))
         }
         register(Endpoints.beginSignOn.description, router) { request, _ in
             let (address, cookie) = try await requireSessions().beginSignOn(request.head)

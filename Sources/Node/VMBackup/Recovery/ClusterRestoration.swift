@@ -242,6 +242,9 @@ package struct ClusterRestoration: Sendable {
         if let provider = backup.signOn, state.signOn == nil {
             try await order(.setSignOn(provider: provider)) { $0.signOn == provider }
         }
+        if let directory = backup.directory, state.directory == nil {
+            try await order(.changeDirectory(change: .configure(settings: directory))) { $0.directory == directory }
+        }
         for receiver in backup.receivers where state.receivers?[receiver.name] == nil {
             try await order(.setReceiver(receiver: receiver)) { $0.receivers?[receiver.name]?.receiver == receiver }
         }

@@ -54,14 +54,20 @@ struct SetSignOn<Spelling: CommandSpelling>: RemoteCommand {
     private static func show(_ report: SignOnReport, _ command: SetSignOn) throws {
         try command.show(report) {
             guard let provider = report.provider else { return "Single sign-on is not configured." }
-            var table = Table("GROUP", "ROLE")
-            for group in provider.groups { table.add(group.name, group.role.rawValue + reach(of: group.tags)) }
-            return "Single sign-on uses \(provider.issuer) with client ID \(provider.client).\n" + table.text(none: "")
+            return "Single sign-on uses \(provider.issuer) with client ID \(provider.client).\n" + groupTable(provider.groups)
         }
     }
 }
 
-private func parseGroup(_ text: String) throws -> SignOnProvider.Group {
+/// Lists a group mapping.
+func groupTable(_ groups: [SignOnProvider.Group]) -> String {
+    var table = Table("GROUP", "ROLE")
+    for group in groups { table.add(group.name, group.role.rawValue + reach(of: group.tags)) }
+    return table.text(none: "")
+}
+
+/// Parses GROUP=ROLE or GROUP=ROLE:TAG,TAG.
+func parseGroup(_ text: String) throws -> SignOnProvider.Group {
     // Names of groups may have any letter, also "=".
     guard let end = text.lastIndex(of: "="), end > text.startIndex else {
         throw ValidationError("\"\(text)\" is not a valid group mapping. Use GROUP=ROLE.")

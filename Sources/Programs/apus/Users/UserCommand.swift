@@ -27,7 +27,7 @@ struct UserCommand: AsyncParsableCommand {
             """,
         subcommands: [
             ListUsers.self, AddUser.self, SetUser.self, SetRole.self, SetSecondFactor<StandardSpelling>.self,
-            SetSignOn<StandardSpelling>.self,
+            SetSignOn<StandardSpelling>.self, DirectoryCommand.self,
             RemoveUser.self, MakeToken.self, RemoveToken.self, SetSecondFactor<LegacySpelling>.self, SetSignOn<LegacySpelling>.self,
         ])
 }
@@ -48,11 +48,17 @@ struct ListUsers: RemoteCommand {
                 }
                 table.add(
                     user.name.rawValue, user.role.rawValue + reach(of: user.tags),
-                    user.signsInWithHost ? "host (PAM)" : user.signsInWithProvider == true ? "SSO" : "set",
+                    Self.passwordSource(of: user),
                     tokens.joined(separator: ", "), user.hasSecondFactor == true ? "set" : user.needsSecondFactor == true ? "missing" : nil)
             }
-            return table.text(none: "There are no users. To add one, run: apus user add NAME --role administrator")
+            let problems = users.compactMap { user in user.accessProblem.map { "\n\(user.name) has no access. \($0)" } }
+            return table.text(none: "There are no users. To add one, run: apus user add NAME --role administrator") + problems.joined()
         }
+    }
+
+    private static func passwordSource(of user: UserStatus) -> String {
+        if user.signsInWithDirectory == true { return user.accessProblem == nil ? "directory" : "directory (no access)" }
+        return user.signsInWithHost ? "host (PAM)" : user.signsInWithProvider == true ? "SSO" : "set"
     }
 }
 

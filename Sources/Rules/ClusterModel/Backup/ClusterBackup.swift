@@ -26,6 +26,8 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
     public var signOn: SignOnProvider?
     /// The same.
     public var networks: [ClusterNetwork]?
+    /// The directory settings, without the bind password; nil for none.
+    public var directory: DirectorySettings?
     /// The same. Repository keys and logins are not included.
     public var backupPlans: [BackupPlan]?
     /// The paired sites; nil for none. The site key and the pairing tokens are not included.
@@ -60,6 +62,7 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
         acknowledgments = state.acknowledgments
         receivers = (state.receivers ?? [:]).values.map(\.receiver).sorted { $0.name < $1.name }
         signOn = state.signOn
+        directory = state.directory?.withoutPassword
         backends = state.backends?.mapValues(BackendSummary.init)
         shares = state.shares.flatMap { $0.isEmpty ? nil : $0.values.map(\.share).sorted { $0.name < $1.name } }
         replicationRules = state.replicationRules

@@ -133,6 +133,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case setSignOn(provider: SignOnProvider?)
     /// A user has signed in at the identity provider. From level 12 on.
     case confirmUser(user: UserName)
+    /// Changes the directory settings or a directory user. From level 24 on.
+    case changeDirectory(change: DirectoryChange)
     case beginOperation(operation: PendingOperation)
     case advanceOperation(id: UUID, step: String)
     case endOperation(id: UUID, problem: String?)
@@ -205,6 +207,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .endSession, .takeProof, .renewAuthority: 7
         case .setSignOn(let provider): provider?.scopes == nil ? 7 : 12
         case .confirmUser: 12
+        case .changeDirectory: ClusterState.directoryLevel
         case .setNetwork, .removeNetwork: 8
         case .setShare(let record) where record.share.use == .volumes: ClusterState.nfsLevel
         case .recordPartialFence, .changeVolume(.addBackend(_, .nfs)): ClusterState.nfsLevel

@@ -92,6 +92,10 @@ public struct ClusterState: Hashable, Sendable, Codable {
     public var users: [UserName: ClusterUser]?
     /// nil while there is none.
     public var signOn: SignOnProvider?
+    /// The Active Directory or LDAP settings; nil for none. From level 24 on.
+    public var directory: DirectorySettings?
+    /// Why the directory checks of nodes fail; nil for none. From level 24 on.
+    public var directoryProblems: [NodeID: String]?
     /// Browsers' sessions that were ended before their time, by identifier, upper case, with when they would have ended. nil for none.
     public var endedSessions: [String: WallTime]?
     /// Always empty. Earlier versions read no configuration without them.

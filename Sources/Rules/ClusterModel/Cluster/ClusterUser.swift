@@ -23,6 +23,17 @@ public struct ClusterUser: Hashable, Sendable, Codable {
     /// When the identity provider last confirmed the account, accurate to a day; nil for other users. From level 12 on.
     public var confirmedAt: WallTime?
 
+    /// Set while a directory user has no access. From level 24 on.
+    public var suspension: UserSuspension?
+
+    /// The ID of the account of a directory user; nil for other users.
+    public var directoryID: String? { if case .directory(let id) = credential { id } else { nil } }
+
+    /// The message for an external account whose name belongs to another user.
+    public static func nameConflict(_ name: UserName) -> String {
+        "Another user named \(name) already exists. An administrator can remove that user: apus user remove \(name)"
+    }
+
     /// For how many days after a sign-in the tokens of a single sign-on user work.
     public static let providerTokenDays = 30
 
@@ -39,6 +50,8 @@ public struct ClusterUser: Hashable, Sendable, Codable {
         case host
         /// A provider of OpenID Connect lets him in, who is this one there. From level 7 on.
         case provider(issuer: String, subject: String)
+        /// The directory checks the password of the account with this objectGUID or entryUUID. From level 24 on.
+        case directory(id: String)
     }
 
     public init(name: UserName, role: UserRole, credential: Credential, credentialSince: WallTime) {
@@ -125,6 +138,7 @@ public struct UserChange: Hashable, Sendable, Codable {
 
     /// ``ClusterCommand/level``
     public var level: Int {
+        if case .directory = credential { return ClusterState.directoryLevel }
         if case .provider = credential { return 7 }
         return tags == nil && secondFactor == nil && needsSecondFactor == nil ? 3 : 7
     }

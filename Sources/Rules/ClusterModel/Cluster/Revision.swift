@@ -45,7 +45,7 @@ public enum SettingsKey: Hashable, Sendable, Codable {
     case replicationRule(tag: MachineTag)
     case rehearsal(name: RehearsalName)
     case fenceDevice(node: NodeName)
-    case fencingOrder, quorum, memory, balancing
+    case fencingOrder, quorum, memory, balancing, directory
 
     /// The preconditions of a request. A request without a revision has none.
     public func expecting(_ revision: Revision?) -> [Precondition] { revision.map { [Precondition(key: self, revision: $0)] } ?? [] }
@@ -74,6 +74,7 @@ extension ClusterState {
         case .replicationRule(let tag): Revision(of: replicationRules?.first { $0.tag == tag })
         case .rehearsal(let name): Revision(of: rehearsals?[name]?.schedule)
         case .fenceDevice(let name): Revision(of: node(named: name)?.fenceDevice.map { FenceDevice(agent: $0.agent, options: $0.options) })
+        case .directory: Revision(of: directory?.withoutPassword)
         case .fencingOrder: Revision(of: fencingOrder ?? [])
         case .quorum: Revision(of: quorum)
         case .memory: Revision(of: memoryPercent ?? MemoryPromise.usual)

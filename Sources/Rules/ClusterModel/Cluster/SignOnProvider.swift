@@ -33,16 +33,6 @@ public struct SignOnProvider: Hashable, Sendable, Codable {
         self.groups = groups
     }
 
-    /// The highest role of somebody's groups, for the machines of all those that give it.
-    ///
-    /// - Returns: nil when none of them has a role; no tags stand for all machines.
-    public func rights(of names: [String]) -> (role: UserRole, tags: [MachineTag])? {
-        let theirs = groups.filter { names.contains($0.name) }
-        guard let role = theirs.map(\.role).max() else { return nil }
-        let tags = theirs.filter { $0.role == role }.map { $0.tags ?? [] }
-        return (role, tags.contains([]) ? [] : Set(tags.joined()).sorted())
-    }
-
     /// What cannot be meant; nil when all is well.
     public var mistake: String? {
         if !Self.isProtected(issuer) { return "\"\(issuer.prefix(200))\" is not a valid issuer URL. It must start with https://" }
@@ -54,15 +44,33 @@ public struct SignOnProvider: Hashable, Sendable, Codable {
         {
             return "Specify at most 16 scopes, each of 1 to 256 ASCII characters without spaces."
         }
-        if groups.isEmpty || groups.count > 64 { return "Assign a role to between 1 and 64 groups. Users without a role have no access." }
-        if groups.contains(where: { $0.role == .administrator && $0.tags?.isEmpty == false }) {
-            return "The administrator role cannot be limited to VMs with a tag."
-        }
-        return nil
+        return groups.mappingProblem
     }
 
     /// Whether nobody on the way can read and change what is sent there: by TLS, or because it does not leave the host.
     public static func isProtected(_ address: String) -> Bool {
         ["https://", "http://127.0.0.1:", "http://localhost:"].contains { address.hasPrefix($0) && address.count > $0.count }
+    }
+}
+
+/// The group mapping that single sign-on and directory users share.
+extension [SignOnProvider.Group] {
+    /// The highest role of a user's groups, for the VMs of all groups that grant this role.
+    ///
+    /// - Returns: nil if none of the groups has a role. An empty list of tags means all VMs.
+    public func rights(of names: [String]) -> (role: UserRole, tags: [MachineTag])? {
+        let theirs = filter { names.contains($0.name) }
+        guard let role = theirs.map(\.role).max() else { return nil }
+        let tags = theirs.filter { $0.role == role }.map { $0.tags ?? [] }
+        return (role, tags.contains([]) ? [] : Set(tags.joined()).sorted())
+    }
+
+    /// Explains why the mapping is invalid; nil if it is valid.
+    var mappingProblem: String? {
+        if isEmpty || count > 64 { return "Assign a role to between 1 and 64 groups. Users without a role have no access." }
+        if contains(where: { $0.role == .administrator && $0.tags?.isEmpty == false }) {
+            return "The administrator role cannot be limited to VMs with a tag."
+        }
+        return nil
     }
 }

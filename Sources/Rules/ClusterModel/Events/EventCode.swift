@@ -149,6 +149,12 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case tokenRevoked = "token-revoked"
     case ssoEnabled = "sso-enabled"
     case ssoDisabled = "sso-disabled"
+    case directorySet = "directory-set"
+    case directoryRemoved = "directory-removed"
+    case directoryFailed = "directory-failed"
+    case directoryRecovered = "directory-recovered"
+    case directoryUserUpdated = "directory-user-updated"
+    case directoryUserSuspended = "directory-user-suspended"
     case receiverSet = "receiver-set"
     case receiverRemoved = "receiver-removed"
     case receiverFailed = "receiver-failed"
@@ -225,6 +231,8 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
         case .userAdded, .userChanged, .userRemoved, .twoFactorEnabled, .twoFactorDisabled, .recoveryCodeUsed, .tokenCreated, .tokenRevoked,
             .ssoEnabled, .ssoDisabled:
             .userChanged
+        case .directorySet, .directoryRemoved, .directoryUserUpdated, .directoryUserSuspended: .userChanged
+        case .directoryFailed, .directoryRecovered: .noted
         case .receiverSet, .receiverRemoved: .notificationsChanged
         case .receiverFailed: .receiverLost
         case .receiverRecovered: .receiverReturned

@@ -191,6 +191,14 @@ struct EventText {
         case .tokenRevoked: "API token \(f.label) of \(f.user) was revoked."
         case .ssoEnabled: "Single sign-on was enabled with the identity provider \(f.issuer)."
         case .ssoDisabled: "Single sign-on was disabled."
+        case .directorySet: "Directory sign-in was configured with \(f.servers)."
+        case .directoryRemoved: "Directory sign-in was disabled, and all directory users were removed."
+        case .directoryFailed: "The directory check failed on \(f.node), so directory users can lose access. See: apus user directory test"
+        case .directoryRecovered: "The directory check succeeds on \(f.node) again."
+        case .directoryUserUpdated:
+            "Directory user \(f.user)\(f["previous"].map { " (renamed from \($0))" } ?? "") has the role \(f.role)\(tags)."
+        case .directoryUserSuspended:
+            "Directory user \(f.user) lost access. \(DirectoryDenial(rawValue: f.denial)?.explanation ?? f.denial)"
         case .receiverSet: "Receiver \(f.receiver) is notified of \(severities) \(channel)."
         case .receiverRemoved: "Receiver \(f.receiver) was removed."
         case .receiverFailed: "Notifications cannot be delivered to \(f.receiver). Apus keeps retrying."

@@ -108,6 +108,7 @@ public func apply(
     case .removeAccessToken(let name, let label): try state.removeAccessToken(label, of: name, at: place)
     case .endSession(let id, let end): state.endSession(id, until: end, at: place)
     case .setSignOn(let provider): try state.setSignOn(provider, at: place)
+    case .changeDirectory(let change): try state.changeDirectory(change, at: place)
     case .takeProof(let name, let proof): try state.takeProof(proof, of: name, at: place)
     case .beginOperation(let operation): try state.beginOperation(operation, at: place)
     case .advanceOperation(let id, let step): try state.advanceOperation(id, step)

@@ -67,6 +67,7 @@ extension Precondition {
         case .quorum: "The quorum configuration"
         case .memory: "The memory overcommit limit"
         case .balancing: "Automatic balancing"
+        case .directory: "The directory configuration"
         }
     }
 }

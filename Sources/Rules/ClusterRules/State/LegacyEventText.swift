@@ -155,6 +155,8 @@ struct LegacyEventText {
         case .tokenRevoked: "The token \(f.label) of \(f.user) is good for nothing any more."
         case .ssoEnabled: "People of \(f.issuer) may sign in."
         case .ssoDisabled: "Nobody signs in by a provider any more."
+        case .directorySet, .directoryRemoved, .directoryFailed, .directoryRecovered, .directoryUserUpdated, .directoryUserSuspended:
+            code.rawValue
         case .receiverSet: "\(f.receiver) is told of \(severities), \(channel)."
         case .receiverRemoved: "\(f.receiver) is told of nothing any more."
         case .receiverFailed: "\(f.receiver) cannot be told of events; trying on."

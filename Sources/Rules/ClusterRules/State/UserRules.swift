@@ -7,13 +7,18 @@ extension [UserName: ClusterUser] {
     /// - Throws: ``CommandRejection``; then nothing is changed.
     @discardableResult
     public mutating func apply(_ change: UserChange, at time: WallTime) throws(CommandRejection) -> Bool {
+        if self[change.name]?.directoryID != nil, change.role != nil || change.tags != nil || change.credential != nil {
+            throw .invalidSetting(
+                "\(change.name) is a directory user, so the directory determines the role, tags and password. Change the user's groups "
+                    + "there, or the group mapping. See: apus user directory show")
+        }
         let since = change.credentialSince ?? time
         let tags = change.tags.map { Array(Set($0)).sorted() } ?? self[change.name]?.tags ?? []
         guard tags.isEmpty || (change.role ?? self[change.name]?.role) != .administrator else {
             throw .invalidSetting("The administrator role cannot be limited to VMs with a tag.")
         }
         let credential = change.credential ?? self[change.name]?.credential
-        if credential?.isPassword == false, change.secondFactor != nil || change.needsSecondFactor == true {
+        if credential?.allowsSecondFactor == false, change.secondFactor != nil || change.needsSecondFactor == true {
             throw .invalidSetting(
                 "\(change.name) signs in through the host or an identity provider. Configure two-factor authentication there.")
         }
@@ -45,10 +50,15 @@ extension ClusterUser {
         case .remove: secondFactor = nil
         case nil: break
         }
-        if !credential.isPassword { (secondFactor, needsSecondFactor) = (nil, nil) }
+        if !credential.allowsSecondFactor { (secondFactor, needsSecondFactor) = (nil, nil) }
     }
 }
 
 extension ClusterUser.Credential {
-    fileprivate var isPassword: Bool { if case .password = self { true } else { false } }
+    fileprivate var allowsSecondFactor: Bool {
+        switch self {
+        case .password, .directory: true
+        case .host, .provider: false
+        }
+    }
 }
