@@ -1,0 +1,26 @@
+"""Runs many operations in parallel, as OpenTofu does for a large configuration."""
+
+from .harness import LabTest
+
+VMS = """
+    resource "apus_network" "lan" { name = "lan" }
+    resource "apus_vm" "app" {
+      count = %d
+      name = "app${count.index}"
+      memory = "64MiB"
+      disks = [{ name = "root", size = "4MiB" }]
+      networks = [{ name = "lan", network = apus_network.lan.name }]
+    }
+    """
+
+
+class Scale(LabTest):
+    def test_many_vms(self) -> None:
+        self.assertIn("201 added", self.apply(VMS % 200))
+        self.assert_empty_plan()
+        self.shell("apus vm set app77 memory=96MiB")
+        self.assertIn("0 added, 1 changed, 100 destroyed", self.apply(VMS % 100))
+        memory = {name: status["machine"]["definition"]["memoryMiB"] for name, status in self.vms().items()}
+        self.assertEqual(memory, {f"app{index}": 64 for index in range(100)})
+        self.tofu("destroy -auto-approve")
+        self.assertEqual(self.vms(), {})

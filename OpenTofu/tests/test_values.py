@@ -1,0 +1,68 @@
+"""Seeded property tests of the conversions and merge rules. They need neither a lab nor OpenTofu."""
+
+import unittest
+from random import Random
+from typing import Any
+
+from apus_provider import reconcile
+from apus_provider.schema import UNKNOWN, Attribute, Values, from_yaml, has_unknown, to_document, to_yaml
+
+DISK = (Attribute("name", "string", ""), Attribute("size", "string", ""))
+SETTINGS = (
+    Attribute("userData", "string", ""), Attribute("vcpus", "number", ""), Attribute("vnc", "bool", ""),
+    Attribute("tags", "string", "", collection="list"), Attribute("disks", "object", "", collection="list", children=DISK))
+FRAGMENTS = [
+    "a", " ", "\n", "\r", "\t", "\0", "\x85", "\u2028", "🚀", '"', "'", "\\", ": ", " #", ",", "{", "]", "*x", "&x", "\n---\n", "null"]
+SEEDS = range(300)
+
+
+def random_values(random: Random) -> Values:
+    def text() -> str:
+        return "".join(random.choices(FRAGMENTS, k=random.randint(1, 6)))
+
+    return {
+        "user_data": text(), "vcpus": random.randint(0, 3), "vnc": random.random() < 0.5,
+        "tags": [text() for _ in range(random.randint(0, 2))],
+        "disks": [{"name": name, "size": text()} for name in random.sample("abc", random.randint(0, 3))]}
+
+
+def respelled(value: Any) -> Any:
+    """Stands for the user's spelling of the values that a node has normalized."""
+    if isinstance(value, dict):
+        return {name: item if name == "name" else respelled(item) for name, item in value.items()}
+    if isinstance(value, list):
+        return [respelled(item) for item in value]
+    return value.upper() if isinstance(value, str) else value
+
+
+class Conversions(unittest.TestCase):
+    def test_text_stays_text(self) -> None:
+        for seed in SEEDS:
+            values = random_values(Random(seed))
+            self.assertEqual(from_yaml(SETTINGS, to_yaml(to_document(SETTINGS, values))), values, f"seed {seed}")
+
+    def test_exported_forms(self) -> None:
+        values = from_yaml(SETTINGS, "tags: a,b\nuserData:\n  x:\n    - 'y'  # kept\n    - 2\n# dropped\nvcpus: none\n")
+        self.assertEqual(values, {"user_data": "x:\n  - 'y'  # kept\n  - 2\n", "vcpus": None, "vnc": None, "tags": ["a", "b"], "disks": []})
+
+
+class Merging(unittest.TestCase):
+    def test_only_real_changes_appear(self) -> None:
+        for seed in SEEDS:
+            random = Random(seed)
+            old, other = random_values(random), random_values(random)
+            new = {name: random.choice([old, other])[name] for name in old}
+            state = respelled(old)
+            for result in (reconcile.refreshed(state, old, new), reconcile.planned(new, state, old, new)):
+                self.assertEqual(respelled(result), respelled(new), f"seed {seed}")
+                for name in (name for name in old if old[name] == new[name]):
+                    self.assertEqual(result[name], state[name], f"seed {seed}")
+
+    def test_unknown_values_stay_unknown(self) -> None:
+        for seed in SEEDS:
+            random = Random(seed)
+            state = random_values(random)
+            config = {name: random.choice([value, UNKNOWN]) for name, value in state.items()}
+            self.assertEqual(reconcile.planned(config, state, state, state), config, f"seed {seed}")
+            self.assertEqual(reconcile.assuming_unchanged(config, state), state, f"seed {seed}")
+            self.assertFalse(has_unknown(reconcile.resolved(config)), f"seed {seed}")
