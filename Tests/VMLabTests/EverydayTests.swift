@@ -24,6 +24,7 @@ struct EverydayTests {
             try await pass.shutdownAndStartOrder()
             try await pass.importFromVMware()
             try await pass.ansible()
+            if ShellLab.hasOpenTofu { try await shell.testOpenTofu("basics") }
         }
     }
 }
