@@ -10,8 +10,8 @@ from ipaddress import ip_interface
 from . import api, reconcile
 from .client import ApusError
 from .resource import Instance, PartialCreation, Plan, Resource
-from .schema import UNKNOWN, Document, Values, has_unknown, to_document
-from .vm_schema import DEFINITION, OPTIONS, OUTPUTS, POLICY, SOURCES, STATE
+from .schema import UNKNOWN, Document, Values, has_unknown, snake_case, to_document
+from .vm_schema import DEFINITION, OPTIONS, OUTPUTS, POLICY, SECRETS, SOURCES, STATE
 
 
 class VM(Resource):
@@ -74,9 +74,10 @@ class VM(Resource):
         if values == old and not steps and not has_unknown(config):
             return Plan(self.with_options(old, config))
 
-        # The snapshots contain no secrets, so they do not show this change.
-        if any(change.startswith("cloudInit.") for step in steps for change in step["changes"]) or report is None:
+        if report is None:
             values["cloud_init"] = config["cloud_init"]
+        elif any(change.startswith("cloudInit.") for step in steps for change in step["changes"]):
+            values["cloud_init"] = _with_secrets(values["cloud_init"], config["cloud_init"])
         is_complete = report is not None and not has_unknown(config)
         values["changes"] = _changes(steps) if is_complete else UNKNOWN
         values["restart_required"] = UNKNOWN
@@ -289,6 +290,14 @@ def _outputs(status: api.VMStatus, last_addresses: list[str]) -> Values:
 def _changes(steps: list[api.Step]) -> list[str]:
     """Omits the policy, because renaming or deleting another VM can change it between the plan and the apply."""
     return [line for step in steps if not step.get("after", "").startswith("policy:") for line in step["changes"] or [step["summary"]]]
+
+
+def _with_secrets(planned: object, configured: object) -> object:
+    """The snapshots contain no secrets of cloud-init, so they do not show when one changes."""
+    if not isinstance(planned, dict) or not isinstance(configured, dict):
+        return configured
+    names = [*map(snake_case, SECRETS), *(name for name, value in planned.items() if value is None)]
+    return {**planned, **{name: configured[name] for name in names if configured[name] is not None}}
 
 
 def _differs(configured: object, recorded: object) -> bool:
