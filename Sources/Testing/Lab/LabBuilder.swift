@@ -99,6 +99,7 @@ public struct LabBuilder: Sendable {
                 throw .file(path: path, reason: "cannot change the mode: \(String(cString: strerror(errno)))")
             }
         }
+        if description.storage == .nfs { try Files.makeFolder(folder.share) }
         if description.storage.hasSAN {
             let san = SAN(keeper: lab.keeper(.san), folder: folder, description: description, credentials: record.credentials)
             try await san.makeDisks()

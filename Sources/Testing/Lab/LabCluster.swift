@@ -37,10 +37,12 @@ extension Lab {
     /// Creates a volume on the lab's storage.
     ///
     /// - Parameter lun: The LUN of the SAN. A Ceph image of the same size replaces it in a lab without a SAN, and from LUN 3 in a mixed lab.
+    ///   A file on the share replaces LUN 2 in a lab with ``LabStorage/nfs``.
     public func makeVolume(lun: Int = 2, label: String = "csv1") async throws(LabError) {
         guard (1...description.disks.count).contains(lun) else { throw .invalid("Lab \(folder.prefix) has no LUN \(lun).") }
         switch (description.storage, lun) {
-        case (.iscsi, _), (.mixed, ...2): try await makeSANVolume(lun: lun, label: label)
+        case (.nfs, 2): try await makeNFSVolume(label: label)
+        case (.iscsi, _), (.mixed, ...2), (.nfs, _): try await makeSANVolume(lun: lun, label: label)
         case (.ceph, _), (.mixed, _): try await makeCephVolume(label: label, byteCount: description.disks[lun - 1].byteCount)
         case (.local, _): try await makeLocalVolume(label: label)
         }

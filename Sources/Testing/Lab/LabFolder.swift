@@ -26,6 +26,8 @@ struct LabFolder: Sendable {
     /// Local volumes and the files of Ceph. The nodes can write to it under the same path.
     var backends: String { disks + "/backends" }
     var ceph: String { backends + "/ceph" }
+    /// The content of ``LabShare``.
+    var share: String { disks + "/share" }
 
     func disk(lun: Int) -> String { "\(disks)/lun\(lun).img" }
     /// `/etc/apus`, `/var/lib/apus` and `/run/apus` of a node.

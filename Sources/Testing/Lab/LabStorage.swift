@@ -8,17 +8,19 @@ public enum LabStorage: String, Hashable, Sendable, Codable, CaseIterable {
     case mixed
     /// Files of a single node.
     case local
+    /// Files on ``LabShare``. The iSCSI target has the witness disk and any further volume.
+    case nfs
 
     /// Whether new local volumes are directories instead of files.
     @TaskLocal public static var createsDirectories = false
 
-    public var hasSAN: Bool { self == .iscsi || self == .mixed }
+    public var hasSAN: Bool { self == .iscsi || self == .mixed || self == .nfs }
     public var hasCeph: Bool { self == .ceph || self == .mixed }
 
     /// The size of the smallest cluster that can fail over, or 1 for local storage.
     public var usualNodeCount: Int {
         switch self {
-        case .iscsi, .mixed: 2
+        case .iscsi, .mixed, .nfs: 2
         case .ceph: 3
         case .local: 1
         }

@@ -5,7 +5,7 @@ import NodeClient
 
 /// Reads the volumes of a lab from their backends, independently of Apus.
 public struct LabVolumes: Sendable {
-    /// The size of the label that precedes the data of a local disk.
+    /// The size of the label that precedes the data of a local disk or an NFS volume.
     private static let labelByteCount: UInt64 = 1 << 20
 
     private let lab: Lab
@@ -92,6 +92,7 @@ public struct LabVolumes: Sendable {
             let file = try lab.backingFile(lun: volume.lun)
             return (file, extent.byteOffset)
         }
+        if backend.kind == .nfs { return (lab.hostPath(ofShareFile: backend.location), extent.byteOffset + Self.labelByteCount) }
         guard backend.kind == .local else { return (backend.location, extent.byteOffset) }
         guard let json = FileManager.default.contents(atPath: backend.location + "/disks.json") else {
             return (backend.location, extent.byteOffset + Self.labelByteCount)

@@ -11,8 +11,8 @@ extension LabNode {
     }
     private var boardPort: Int { 6_230 + (Int(name.rawValue.dropFirst()) ?? 0) }
 
-    /// Runs until it is told to end, at the latest with the lab.
-    public func startBoard() async throws(LabError) -> RunningCommand {
+    /// Runs until it is told to end, at the latest with the lab or after `seconds`.
+    public func startBoard(seconds: Int = 600) async throws(LabError) -> RunningCommand {
         let folder = try lab.scratchFolder() + "/board-\(name)"
         try Files.makeFolder(folder)
         let allowed = "none md2 md5 straight"
@@ -44,7 +44,12 @@ extension LabNode {
         // In the SAN's network, but among the host's files: there are the lab's.
         let join = #"echo $$ >"$0" || exit 125; target=$1; shift; exec nsenter --target "$target" --net -- "$@""#
         let simulator = ["ipmi_sim", "-c", folder + "/lan.conf", "-f", folder + "/board.emu", "-s", folder, "-n"]
-        return RunningCommand(["sh", "-c", join, lab.groups.systemEntry(.san), String(try san.process())] + simulator, seconds: 600)
+        return RunningCommand(["sh", "-c", join, lab.groups.systemEntry(.san), String(try san.process())] + simulator, seconds: seconds)
+    }
+
+    /// The settings with which the cluster fences this node through its BMC.
+    public var fenceDevice: FenceDevice {
+        FenceDevice(agent: "fence_ipmilan", options: boardOptions, password: Secret(Self.boardPassword))
     }
 
     private func write(_ text: String, to path: String, mode: Int = 0o644) throws(LabError) {

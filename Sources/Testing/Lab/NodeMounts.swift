@@ -68,23 +68,32 @@ enum NodeMounts {
         mount --bind "$run" "$root/run/apus"
         """
 
+    /// Mounts ``LabShare`` where systemd would mount the export. The mount point does not appear on the host.
+    private static let share = """
+        share=${10} share_mount=${11}
+        mkdir "$root/mnt" "$root/mnt.work"
+        mount -t overlay -o "lowerdir=/mnt,upperdir=$root/mnt,workdir=$root/mnt.work" overlay /mnt
+        mkdir -p "$share_mount"
+        mount --bind "$share" "$share_mount"
+        """
+
     /// Last, because it hides the lab's own folder.
     static let end = """
         mount --rbind "$root/run" /run
         """
 
     /// - Parameter system: Of ``LabDescription/systems``, for a node that has one.
-    static func mount(_ keeper: Keeper, in folder: LabFolder, system: String? = nil) async throws(LabError) {
+    static func mount(_ keeper: Keeper, in folder: LabFolder, system: String? = nil, hasShare: Bool = false) async throws(LabError) {
         let member = keeper.member
         try Files.makeFolder(folder.mountPoint(member))
         let common = [folder.mountPoint(member), member.name]
         switch member {
         case .node(let name):
             try await keeper.script(
-                [self.common, node, end].joined(separator: "\n"),
+                [self.common, hasShare ? share : "", node, end].joined(separator: "\n"),
                 common + [
                     folder.etc(name), folder.state(name), folder.run(name), folder.hosts, folder.corosync(name), system ?? "",
-                    folder.backends,
+                    folder.backends, folder.share, LabShare.name.mountPoint,
                 ])
         case .san, .client, .switches:
             try await keeper.script([self.common, end].joined(separator: "\n"), common)

@@ -159,7 +159,10 @@ struct LabUp: AsyncParsableCommand {
         try await lab.formCluster(witness: choice, progress: progress)
         guard lab.description.disks.count > 1 else { return }
         let byteCount = UInt64(csvGiB) << 30
-        if storage.hasSAN {
+        if storage == .nfs {
+            try await lab.makeNFSVolume(label: "csv1", byteCount: byteCount)
+            progress("share \(LabShare.name): volume csv1")
+        } else if storage.hasSAN {
             try await lab.makeVolume()
             progress("LUN 2: volume csv1")
         }

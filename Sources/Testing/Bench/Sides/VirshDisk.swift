@@ -18,7 +18,7 @@ struct VirshDisk: Sendable {
         let size = "\(GuestShape.diskMiB)M"
         let source: String
         switch lab.description.storage {
-        case .iscsi, .mixed:
+        case .iscsi, .mixed, .nfs:
             let password = Data(lab.sanCredentials.secret.utf8).base64EncodedString()
             secret = Secret(usage: "<usage type='iscsi'><target>san</target></usage>", base64: password)
             source = """
