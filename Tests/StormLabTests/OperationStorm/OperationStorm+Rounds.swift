@@ -149,12 +149,20 @@ extension OperationStorm {
                 // A paused VM boots on another node.
                 vm.allow(vm.isStopped ? [.reboots] : [.starts, .reboots])
             }
+            let lastEvent = try await sites.hq.client().events(after: 0).last?.id ?? 0
             poweredOffNode = node.name
             try await node.powerOff()
             try await Task.sleep(for: .seconds(call.pick([1, 8, 20])))
+            let name = node.name
+            if settings.storage == .nfs {
+                // A pending fence would power off the node while it boots.
+                try await wait(for: "the fence of \(name)") {
+                    let events = try await sites.hq.client().events(after: lastEvent)
+                    return events.contains { $0.kind == .nodeFenced } ? [] : ["no event reports it"]
+                }
+            }
             try await node.powerOn()
             log("\(node.name) is on")
-            let name = node.name
             try await sites.hq.stage.wait(until: "\(name) has quorum", of: [name], patience: 180) { @Sendable in $0[name]?.isOpen == true }
             poweredOffNode = nil
         }

@@ -35,7 +35,7 @@ final class OperationStorm {
     var backups: [Backup] = []
     /// The label of a third volume, which operations add and remove.
     var extraVolume: String?
-    /// The total growth of `csv2`.
+    /// The total growth of the volumes.
     var growthByteCount: UInt64 = 0
     /// The step in each verified snapshot. A clone shares the snapshots of its source.
     var snapshotSteps: [String: Int] = [:]
@@ -97,6 +97,8 @@ final class OperationStorm {
         try await sites.dr.apus("site set hq --volume csv1=csv1 --volume csv2=csv1")
         for label in Self.volumes { volumeIDs[label] = try await volume(label)?.id }
         try await connectSourceHost()
+        let bmcs = settings.storage == .nfs ? try await startBMCs() : []
+        defer { for bmc in bmcs { bmc.terminate() } }
         let capacity = try await freeByteCount()
         var generator = SeededGenerator(seed: settings.seed)
         try await replenish(round: 0, seed: generator.next())
@@ -130,6 +132,16 @@ final class OperationStorm {
         let (free, expected) = (try await freeByteCount(), capacity + growthByteCount)
         guard free == expected else { throw Unexpected("The empty volumes have \(free) free bytes instead of \(expected).") }
         try statistics.requireCoverage()
+    }
+
+    /// Gives each node a fence device, without which VMs on NFS do not fail over.
+    private func startBMCs() async throws -> [RunningCommand] {
+        var bmcs: [RunningCommand] = []
+        for node in lab.nodes {
+            bmcs.append(try await node.startBoard(seconds: Int(settings.minutes * 60) + 3_600))
+            try await sites.hq.client().call(Endpoints.setFenceDevice, node.name, body: FenceDeviceRequest(device: node.fenceDevice))
+        }
+        return bmcs
     }
 
     /// The free space of all volumes, including that of deleted VMs.

@@ -38,8 +38,9 @@ struct StormSettings: Sendable {
             (0...100_000).contains(minutes)
         else { throw Unexpected("SEED and MINUTES must be numbers that are not negative.") }
         (self.seed, self.minutes) = (seed, minutes)
-        storage = try LabStorage(environment: environment, allowing: [.iscsi, .ceph, .mixed])
-        let unavailable: [String] = storage.hasCeph ? [] : StormOperation.onCeph.map(\.name) + StormFault.onCeph.map(\.rawValue)
+        storage = try LabStorage(environment: environment, allowing: [.iscsi, .ceph, .mixed, .nfs])
+        var unavailable: [String] = storage.hasCeph ? [] : StormOperation.onCeph.map(\.name) + StormFault.onCeph.map(\.rawValue)
+        if storage == .iscsi { unavailable += StormOperation.onBackends.map(\.name) }
         let names: [String] = StormOperation.all.map(\.name) + StormFault.allCases.map(\.rawValue)
         let known = names.filter { !unavailable.contains($0) }
         let lists = ["APUS_ONLY", "APUS_SKIP"].map { (environment[$0] ?? "").split(separator: ",").map(String.init) }
