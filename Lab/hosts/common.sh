@@ -33,6 +33,14 @@ install_nodes() {
   for host in "${nodes[@]}"; do deadline=60 run "$host" "apus node setup --address 10.90.0.${host#n}" >/dev/null; done
 }
 
+# add_packages HOST DEPENDS - installs Debian packages through a package that depends on them.
+add_packages() {
+  mkdir -p "$share/depends-$1/DEBIAN"
+  printf 'Package: test-depends\nVersion: 1\nArchitecture: all\nMaintainer: Apus\nDescription: test\nDepends: %s\n' "$2" >"$share/depends-$1/DEBIAN/control"
+  dpkg-deb --build "$share/depends-$1" "$share/depends-$1.deb" >/dev/null
+  "$hosts" install "$share/depends-$1.deb" -- "$1"
+}
+
 # init_volume HOST LUN LABEL - creates a volume.
 init_volume() { run "$1" "apus disk init $(run "$1" "apus disk list" | awk -v lun="$2" '$1 == lun {print $2}') --label $3"; }
 

@@ -5,13 +5,6 @@
 . "$(dirname "$(realpath "$0")")/common.sh"
 nodes=(n1) server=10.90.0.9 password='se,cr=et %n' root=/mnt/apus-shares
 
-# add_packages HOST DEPENDS - installs Debian packages through a package that depends on them.
-add_packages() {
-  mkdir -p "$share/shares-$1/DEBIAN"
-  printf 'Package: share-test\nVersion: 1\nArchitecture: all\nMaintainer: Apus\nDescription: test\nDepends: %s\n' "$2" >"$share/shares-$1/DEBIAN/control"
-  dpkg-deb --build "$share/shares-$1" "$share/shares-$1.deb" >/dev/null
-  "$hosts" install "$share/shares-$1.deb" -- "$1"
-}
 # count STATE NUMBER - whether that many shares have the state.
 count() { [ "$(deadline=20 run n1 "apus share list --json" | grep -c "\"state\" : \"$1\"")" = "$2" ]; }
 
