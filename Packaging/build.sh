@@ -16,6 +16,7 @@ for program in apus apusd apus-diskd apus-heartbeat apus-relay apus-watchdog apu
 done
 cp -r Packaging/debian Packaging/udev Packaging/host-update Packaging/node.yaml Systemd Web "$source/"
 tar -C Ansible --exclude=__pycache__ -c ansible_collections | tar -C "$source" -x
+Packaging/powershell-module "$source/clients" >/dev/null
 cp -r Docs "$source/manual"
 mkdir "$source/lab"; cp -r Lab/ceph Lab/guest Lab/demo.sh Lab/cloud-image.sh Lab/link-delay.sh Lab/link-delay.c "$source/lab/"
 

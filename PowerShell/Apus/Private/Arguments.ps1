@@ -1,0 +1,65 @@
+# Converts the arguments of cmdlets to the values of requests.
+
+# Returns the value of a parameter, or $null if the user has omitted it. Requests omit null fields.
+function Get-Argument([string] $ParameterName) {
+    if ($Cmdlet.MyInvocation.BoundParameters.ContainsKey($ParameterName)) { , $Cmdlet.MyInvocation.BoundParameters[$ParameterName] }
+    else { $null }
+}
+
+# Returns the API's spelling of a name or an object, or $null if it is empty. Names are lowercase.
+function ConvertTo-Name($NameOrObject) {
+    if ($NameOrObject.Cluster -is [Apus.Connection]) { $NameOrObject.Name }
+    elseif ("$NameOrObject") { "$NameOrObject".ToLowerInvariant() }
+    else { $null }
+}
+
+function ConvertTo-MiB([Nullable[long]] $Bytes) {
+    if ($null -eq $Bytes) { return $null }
+    if ($Bytes -le 0 -or $Bytes % 1MB) { throw (New-Failure 'invalid' "$Bytes bytes is not a multiple of 1MB. Write sizes such as 512MB or 4GB.") }
+    [long] ($Bytes / 1MB)
+}
+
+function ConvertTo-NameList([object[]] $NamesOrObjects) { , @(foreach ($entry in $NamesOrObjects) { ConvertTo-Name $entry }) }
+
+# Returns the names in a parameter, or $null if the user has omitted it.
+function Get-NameListArgument([string] $ParameterName) {
+    if ($Cmdlet.MyInvocation.BoundParameters.ContainsKey($ParameterName)) { ConvertTo-NameList (Get-Argument $ParameterName) } else { $null }
+}
+
+function ConvertTo-NodeUrl([string] $Address) {
+    $url = $null
+    $text = if ($Address -match '://') { $Address.Trim() } else { "https://$($Address.Trim())" }
+    if (-not [uri]::TryCreate($text, 'Absolute', [ref] $url) -or $url.Scheme -ne 'https' -or $url.PathAndQuery -ne '/' -or $url.UserInfo) {
+        throw (New-Failure 'invalid' 'The server is not valid. Use NAME, NAME:PORT or https://NAME:PORT, with an IPv6 address in brackets.')
+    }
+    if ($text -match ':\d+/?$') { "https://$($url.Host):$($url.Port)" } else { "https://$($url.Host):7061" }
+}
+
+function New-Trust([string] $AuthorityPath, [string[]] $Fingerprints) {
+    $trust = [Apus.Trust]::new()
+    foreach ($text in $Fingerprints) {
+        $digits = ($text -replace '[\s:-]').ToUpperInvariant()
+        if ($digits -notmatch '^[0-9A-F]{64}$') {
+            throw (New-Failure 'invalid' "`"$text`" is not a SHA-256 fingerprint. Run `"apus node console`" on the node to print it.")
+        }
+        $trust.Fingerprints += $digits
+    }
+    if ($AuthorityPath) {
+        try { $trust.Authorities = @(ConvertFrom-Pem (Get-Content -LiteralPath $AuthorityPath -Raw -ErrorAction Stop)) } catch {
+            throw (New-Failure 'invalid' "Cannot read the CA certificate ${AuthorityPath}: $($_.Exception.Message)")
+        }
+        if (-not $trust.Authorities) { throw (New-Failure 'invalid' "$AuthorityPath contains no PEM certificate. Use the file ca-cert.pem.") }
+    }
+    $trust
+}
+
+# Returns the API's notation of a witness, or nothing if no option is set.
+function Get-WitnessChoice($WitnessDisk, [string] $WitnessShare, [bool] $HasNone) {
+    $choices = @(
+        if ($WitnessDisk) { "disk:$((Find-OneObject Disk $WitnessDisk).Name)" }
+        if ($WitnessShare) { "share:$WitnessShare" }
+        if ($HasNone) { 'none' }
+    )
+    if ($choices.Count -gt 1) { throw (New-Failure 'invalid' 'Specify only one of -DiskWitness, -FileShareWitness and -NoWitness.') }
+    $choices
+}

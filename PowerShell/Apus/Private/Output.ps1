@@ -1,0 +1,214 @@
+# Converts the replies of the API to the objects that the cmdlets return. Apus.Format.ps1xml has their table views.
+
+# Converts replies to objects of the type Apus.TYPE. Each object remembers its connection, so that a pipeline stays in its cluster.
+function ConvertTo-Output([string] $OutputType, [hashtable] $Extra = @{}) {
+    process {
+        if ($null -eq $_) { return }
+        $properties = & $script:OutputTypes[$OutputType] $_
+        foreach ($entry in $Extra.GetEnumerator()) { $properties[$entry.Key] = $entry.Value }
+        $properties.Cluster = $connection
+        $properties.PSTypeName = "Apus.$OutputType"
+        [pscustomobject] $properties
+    }
+}
+
+# Converts io-error to IoError.
+function ConvertTo-PascalCase([string] $Text) {
+    if (-not $Text) { return $null }
+    -join @(foreach ($word in $Text.Split('-')) { $word.Substring(0, 1).ToUpperInvariant() + $word.Substring(1) })
+}
+
+function ConvertTo-LocalTime($Time) {
+    if ($null -eq $Time) { $null }
+    elseif ($Time -is [datetime]) { $Time.ToLocalTime() }
+    elseif ($Time -is [string]) { [datetime]::Parse($Time, [cultureinfo]::InvariantCulture) }
+    else { [DateTimeOffset]::FromUnixTimeMilliseconds($Time).LocalDateTime }
+}
+
+function ConvertTo-TimeSpan($Amount, [double] $UnitSeconds = 1) {
+    if ($null -eq $Amount) { $null } else { [timespan] [long] ($Amount * $UnitSeconds * [timespan]::TicksPerSecond) }
+}
+
+# Returns an array, which is empty for an absent field.
+function ConvertTo-List($Values) { , @(@($Values) -ne $null) }
+
+$script:OutputTypes = @{
+    Cluster = { param($clusterStatusReport) [ordered] @{
+            Name = $clusterStatusReport.cluster
+            HasQuorum = $clusterStatusReport.isOpen
+            Nodes = ConvertTo-List $clusterStatusReport.nodes.name
+            Leader = $clusterStatusReport.leader
+            Tolerance = $clusterStatusReport.tolerance
+            Protection = ConvertTo-PascalCase $clusterStatusReport.protection.verdict
+            Warnings = ConvertTo-List $clusterStatusReport.warnings
+            ConfigurationLevel = $clusterStatusReport.configurationLevel
+        } }
+    Quorum = { param($clusterStatusReport) [ordered] @{
+            QuorumType = ConvertTo-PascalCase $clusterStatusReport.model
+            VotesPresent = $clusterStatusReport.votesPresent
+            VotesNeeded = $clusterStatusReport.votesNeeded
+            VotesTotal = $clusterStatusReport.votesTotal
+            Witness = $clusterStatusReport.witness.description
+            WitnessState = ConvertTo-PascalCase $clusterStatusReport.witness.condition
+            IsDynamic = $clusterStatusReport.isDynamic
+        } }
+    Validation = { param($validationStatus) [ordered] @{
+            Id = [guid] $validationStatus.id
+            Result = ConvertTo-PascalCase $validationStatus.verdict
+            Summary = $validationStatus.sentence
+            Nodes = ConvertTo-List $validationStatus.nodes
+            ReportPath = $validationStatus.report
+            Tests = @(foreach ($testProgress in $validationStatus.tests) {
+                    [pscustomobject] @{
+                        Id = $testProgress.id; Result = ConvertTo-PascalCase $testProgress.verdict
+                        Title = $testProgress.title; Remark = $testProgress.remark
+                    }
+                })
+        } }
+    Node = { param($nodeStatus) [ordered] @{
+            Name = $nodeStatus.name
+            State = ConvertTo-PascalCase $nodeStatus.state
+            Address = $nodeStatus.address
+            RunningVMCount = $nodeStatus.facts.machinesRunning
+            MemoryBytes = $nodeStatus.facts.memoryTotalMiB * [long] 1MB
+            FreeMemoryBytes = $nodeStatus.facts.memoryAvailableMiB * [long] 1MB
+            Version = $nodeStatus.facts.apusVersion
+            Status = $nodeStatus.problem
+        } }
+    VM = { param($vmStatus)
+        $vmDefinition = $vmStatus.machine.definition
+        $vmState = ConvertTo-PascalCase $vmStatus.state
+        if ($vmStatus.savedAt -and $vmState -eq 'Stopped') { $vmState = 'Saved' }
+        [ordered] @{
+            Name = $vmDefinition.name
+            Id = [guid] $vmDefinition.id
+            State = $vmState
+            Node = $vmStatus.owner
+            ProcessorCount = $vmDefinition.vcpus
+            MemoryBytes = $vmDefinition.memoryMiB * [long] 1MB
+            IPAddresses = ConvertTo-List $vmStatus.guest.interfaces.addresses
+            Status = $vmStatus.note
+            Notes = $vmDefinition.description
+            Tags = ConvertTo-List $vmDefinition.tags
+            IsTemplate = [bool] $vmDefinition.isTemplate
+            HasPendingChanges = $null -ne $vmStatus.planned
+            Priority = if ($vmStatus.policy) { ConvertTo-PascalCase $vmStatus.policy.priority } else { 'Normal' }
+            PreferredOwners = ConvertTo-List $vmStatus.policy.preferredOwners
+            PossibleOwners = ConvertTo-List $vmStatus.policy.possibleOwners
+            AntiAffinityClassName = $vmStatus.policy.apart
+            LastBackupTime = ConvertTo-LocalTime $vmStatus.backedUpAt
+            HardDrives = @(foreach ($vmDisk in $vmDefinition.disks) {
+                    [pscustomobject] @{
+                        Name = $vmDisk.name; SizeBytes = [long] $vmDisk.byteCount; IsThin = [bool] $vmDisk.isThin; MaximumIOPS = $vmDisk.iopsLimit
+                    }
+                })
+            NetworkAdapters = @(foreach ($vmInterface in $vmDefinition.interfaces) {
+                    [pscustomobject] @{
+                        Name = $vmInterface.name; MacAddress = $vmInterface.mac; Network = $vmInterface.network; Bridge = $vmInterface.bridge
+                    }
+                })
+        } }
+    Checkpoint = { param($machineSnapshot) [ordered] @{
+            VMName = $null
+            VMId = $null
+            Name = $machineSnapshot.name
+            CreationTime = ConvertTo-LocalTime $machineSnapshot.takenAt
+            IncludesMemory = $null -ne $machineSnapshot.memoryByteCount
+            Notes = $machineSnapshot.description
+        } }
+    Disk = { param($sharedDiskStatus) [ordered] @{
+            Name = $sharedDiskStatus.id
+            Lun = $sharedDiskStatus.lun
+            SizeBytes = [long] $sharedDiskStatus.byteCount
+            IsEmpty = $null -ne $sharedDiskStatus.content.empty
+            Volume = $sharedDiskStatus.content.clusterSharedVolume.label
+            Content = "$($sharedDiskStatus.content.foreign.description)$($sharedDiskStatus.content.damaged.description)"
+            SerialNumber = $sharedDiskStatus.serial
+        } }
+    Volume = { param($sharedDiskStatus) [ordered] @{
+            Name = $sharedDiskStatus.content.clusterSharedVolume.label
+            Id = $sharedDiskStatus.content.clusterSharedVolume.id
+            State = ConvertTo-PascalCase $sharedDiskStatus.volumeState
+            SizeBytes = [long] $sharedDiskStatus.byteCount
+            FreeBytes = [long] $sharedDiskStatus.freeByteCount
+            Disk = $sharedDiskStatus.id
+        } }
+    Image = { param($imageStatus) [ordered] @{
+            Name = $imageStatus.name
+            SizeBytes = [long] $imageStatus.byteCount
+            Volume = $imageStatus.volume
+            CreationTime = ConvertTo-LocalTime $imageStatus.addedAt
+            UsedBy = ConvertTo-List $imageStatus.usedBy
+        } }
+    Network = { param($networkStatus) [ordered] @{
+            Name = $networkStatus.network.name
+            Uplink = $networkStatus.network.uplink
+            VlanId = $networkStatus.network.vlan
+            IsIsolated = [bool] $networkStatus.network.isIsolated
+            VMs = ConvertTo-List $networkStatus.machines
+            Notes = $networkStatus.network.note
+        } }
+    BackupPlan = { param($backupPlanStatus) [ordered] @{
+            Name = $backupPlanStatus.plan.name
+            Repository = $backupPlanStatus.plan.repository
+            At = ConvertTo-TimeSpan $backupPlanStatus.plan.minute 60
+            TimeZone = $backupPlanStatus.plan.timeZone
+            NextRunTime = ConvertTo-LocalTime $backupPlanStatus.nextAt
+            Tag = $backupPlanStatus.plan.tag
+            VMs = ConvertTo-List $backupPlanStatus.machines.name
+            Status = $backupPlanStatus.run.problem
+        } }
+    Backup = { param($keptBackup) [ordered] @{
+            VMName = $keptBackup.machine
+            CreationTime = ConvertTo-LocalTime $keptBackup.date
+            Plan = $keptBackup.plan
+            IsDamaged = [bool] $keptBackup.isDamaged
+            Id = $keptBackup.id
+        } }
+    Site = { param($siteStatus) [ordered] @{
+            Name = $siteStatus.name
+            LastContactTime = ConvertTo-LocalTime $siteStatus.lastContact
+            UsedBytes = [long] $siteStatus.usedBytes
+            QuotaBytes = [long] $siteStatus.grant.quotaBytes
+            Status = $siteStatus.problem
+        } }
+    Replication = { param($replicaStatus) [ordered] @{
+            VMName = $replicaStatus.name
+            Mode = ConvertTo-PascalCase $replicaStatus.role
+            Site = $replicaStatus.site
+            Health = ConvertTo-PascalCase $replicaStatus.health
+            FrequencySec = $replicaStatus.settings.intervalSeconds
+            Lag = ConvertTo-TimeSpan $replicaStatus.lagSeconds
+            Status = $replicaStatus.problem
+        } }
+    Failover = { param($siteFailoverResult) [ordered] @{
+            VMName = $siteFailoverResult.vm
+            Node = $siteFailoverResult.node
+            RecoveryPoint = $siteFailoverResult.point
+            DataLoss = ConvertTo-TimeSpan $siteFailoverResult.dataLossSeconds
+        } }
+    Task = { param($clusterTask)
+        $taskState = ConvertTo-PascalCase $clusterTask.outcome
+        if (-not $taskState) { $taskState = 'Running' }
+        [ordered] @{
+            Id = [guid] $clusterTask.id
+            Title = $clusterTask.title
+            State = $taskState
+            PercentComplete = if ($null -ne $clusterTask.fraction) { [int] (100 * $clusterTask.fraction) }
+            Subject = $clusterTask.subject
+            Node = $clusterTask.node
+            User = $clusterTask.requestedBy
+            StartTime = ConvertTo-LocalTime $clusterTask.startedAt
+            EndTime = ConvertTo-LocalTime $clusterTask.endedAt
+            Status = $clusterTask.problem
+        } }
+    Event = { param($clusterEvent) [ordered] @{
+            Id = $clusterEvent.id
+            Time = ConvertTo-LocalTime $clusterEvent.time
+            Severity = ConvertTo-PascalCase $clusterEvent.severity
+            Message = $clusterEvent.sentence
+            Code = $clusterEvent.code
+            VMName = $clusterEvent.machine
+            User = $clusterEvent.user
+        } }
+}

@@ -1,0 +1,168 @@
+<#
+.SYNOPSIS
+Gets the backup plans.
+.EXAMPLE
+Get-ApusBackupPlan
+#>
+function Get-ApusBackupPlan {
+    [CmdletBinding()]
+    [OutputType('Apus.BackupPlan')]
+    param(
+        # The plans: names, wildcards or objects. The default is all.
+        [Parameter(Position = 0, ValueFromPipeline)] [SupportsWildcards()] [object[]] $Name = '*',
+        # The connection to use instead of the default one.
+        [ValidateNotNull()] [Apus.Connection] $Cluster
+    )
+    process {
+        Invoke-ForEach $PSCmdlet BackupPlan $Name '' { $item }
+    }
+}
+
+<#
+.SYNOPSIS
+Creates a daily backup plan.
+.EXAMPLE
+New-ApusBackupPlan nightly /mnt/nas/apus -At 02:00 -Tag shop
+#>
+function New-ApusBackupPlan {
+    [CmdletBinding(SupportsShouldProcess)]
+    [OutputType('Apus.BackupPlan')]
+    param(
+        # The name of the plan.
+        [Parameter(Mandatory, Position = 0)] [string] $Name,
+        # A path that all nodes mount, or an address that starts with rest:, s3: or sftp:.
+        [Parameter(Mandatory, Position = 1)] [string] $Repository,
+        # The VMs to back up. The default is all.
+        [ValidateNotNullOrEmpty()] [object[]] $VMName,
+        # Backs up only the VMs with this tag.
+        [ValidateNotNullOrEmpty()] [string] $Tag,
+        # The start time, as HH:MM in the time zone of the node.
+        [timespan] $At = '01:30',
+        # The number of daily backups to keep.
+        [int] $KeepDays = 7,
+        # The number of weekly backups to keep.
+        [int] $KeepWeeks = 4,
+        # The number of monthly backups to keep.
+        [int] $KeepMonths = 12,
+        # The login at a REST or S3 server.
+        [pscredential] [Management.Automation.Credential()] $Credential,
+        # The connection to use instead of the default one.
+        [ValidateNotNull()] [Apus.Connection] $Cluster
+    )
+    process {
+        Invoke-Cmdlet $PSCmdlet -Target $Name -Action 'Create backup plan' {
+            $setBackupPlanRequest = @{
+                plan = @{
+                    name = ConvertTo-Name $Name; repository = $Repository; machines = Get-NameListArgument VMName; tag = ConvertTo-Name $Tag
+                    minute = [int] $At.TotalMinutes; timeZone = ''; keep = @{ days = $KeepDays; weeks = $KeepWeeks; months = $KeepMonths; years = 0 }
+                }
+            }
+            if ($Credential) { $setBackupPlanRequest.login = @{ user = $Credential.UserName; password = $Credential.Password } }
+            $plans = @(Invoke-Route 'POST /v1/cluster/backups' -Revision none -Body $setBackupPlanRequest | ConvertTo-Output BackupPlan)
+            if ($plans.Count -eq 1) {
+                Write-Warning 'You cannot restore backups without the key. Store it outside the cluster: Invoke-ApusApi /v1/cluster/backup-key'
+            }
+            $plans | Where-Object Name -eq $Name
+        }
+    }
+}
+
+<#
+.SYNOPSIS
+Removes a backup plan. Its backups are kept.
+.EXAMPLE
+Remove-ApusBackupPlan nightly
+#>
+function Remove-ApusBackupPlan {
+    [CmdletBinding(SupportsShouldProcess, ConfirmImpact = 'High')]
+    param(
+        # The plans: names, wildcards or objects.
+        [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [object[]] $Name,
+        # Does not ask for confirmation.
+        [switch] $Force,
+        # The connection to use instead of the default one.
+        [ValidateNotNull()] [Apus.Connection] $Cluster
+    )
+    process {
+        Invoke-ForEach $PSCmdlet BackupPlan $Name 'Remove backup plan' { $null = Invoke-Route 'DELETE /v1/cluster/backups/{name}' $item.Name }
+    }
+}
+
+<#
+.SYNOPSIS
+Backs up a VM to the repositories of its plans, and waits for the result.
+.EXAMPLE
+Backup-ApusVM web
+#>
+function Backup-ApusVM {
+    [CmdletBinding(SupportsShouldProcess)]
+    param(
+        # The VMs: names, wildcards or objects.
+        [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [Alias('VM', 'VMName')] [object[]] $Name,
+        # Uses only this plan.
+        [object] $Plan,
+        # The connection to use instead of the default one.
+        [ValidateNotNull()] [Apus.Connection] $Cluster
+    )
+    process {
+        Invoke-ForEach $PSCmdlet VM $Name 'Back up VM' {
+            $null = Invoke-Route 'POST /v1/machines/{name}/backups' $item.Name -Body @{ plan = ConvertTo-Name $Plan }
+        }
+    }
+}
+
+<#
+.SYNOPSIS
+Gets the backups of a VM, newest first.
+.EXAMPLE
+Get-ApusBackup web
+#>
+function Get-ApusBackup {
+    [CmdletBinding()]
+    [OutputType('Apus.Backup')]
+    param(
+        # The VMs: names, wildcards or objects.
+        [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [Alias('VM')] [object[]] $VMName,
+        # The connection to use instead of the default one.
+        [ValidateNotNull()] [Apus.Connection] $Cluster
+    )
+    process {
+        foreach ($vm in $VMName) {
+            # A deleted VM has backups too, so a plain name is not looked up.
+            if ($vm -is [string] -and -not [Management.Automation.WildcardPattern]::ContainsWildcardCharacters($vm)) {
+                Invoke-Cmdlet $PSCmdlet -Target $vm { Invoke-Route 'GET /v1/machines/{name}/backups' (ConvertTo-Name $vm) | ConvertTo-Output Backup }
+            } else {
+                Invoke-ForEach $PSCmdlet VM $vm '' { Invoke-Route 'GET /v1/machines/{name}/backups' $item.Name | ConvertTo-Output Backup }
+            }
+        }
+    }
+}
+
+<#
+.SYNOPSIS
+Restores a backup as a new, stopped VM. It never replaces an existing VM.
+.EXAMPLE
+Get-ApusBackup web | Select-Object -First 1 | Restore-ApusVM -NewVMName web-copy
+#>
+function Restore-ApusVM {
+    [CmdletBinding(SupportsShouldProcess)]
+    [OutputType('Apus.VM')]
+    param(
+        # A backup from Get-ApusBackup.
+        [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [PSTypeName('Apus.Backup')] $Backup,
+        # The name of the restored VM. The default is its original name.
+        [string] $NewVMName,
+        # The volume for the disks. The default is the one with the most free space.
+        [object] $Volume,
+        # The connection to use instead of the default one.
+        [ValidateNotNull()] [Apus.Connection] $Cluster
+    )
+    process {
+        Invoke-Cmdlet $PSCmdlet -Using $Backup.Cluster -Target "$($Backup.VMName) from $($Backup.CreationTime)" -Action 'Restore VM' {
+            $volumeName = if ($Volume) { (Find-OneObject Volume $Volume).Name } else { $null }
+            Invoke-Route 'POST /v1/cluster/backups/restore' -Body @{
+                machine = $Backup.VMName; id = $Backup.Id; name = ConvertTo-Name $NewVMName; volume = $volumeName
+            } | ConvertTo-Output VM
+        }
+    }
+}
