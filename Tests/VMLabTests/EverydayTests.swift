@@ -1,11 +1,11 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
-import Lab
 import NodeClient
 import Testing
 
 @testable import ClusterTesting
+@testable import Lab
 
 /// One pass over the main path of the everyday operations. The suites in `Tests/extended.txt` cover their failure cases.
 @Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
@@ -23,6 +23,7 @@ struct EverydayTests {
             try await pass.convert(to: "thick")
             try await pass.shutdownAndStartOrder()
             try await pass.importFromVMware()
+            try await pass.powerShell()
             try await pass.ansible()
             if ShellLab.hasOpenTofu { try await shell.testOpenTofu("basics") }
         }
@@ -155,6 +156,20 @@ private struct EverydayPass {
             cmp base.img imported/old-*.img
             """)
         #expect(try await status("old").machine.definition.memoryMiB == 64)
+    }
+
+    /// `Lab/setup.sh` installs PowerShell only if the host has micromamba.
+    func powerShell() async throws {
+        guard FileManager.default.isExecutableFile(atPath: "/var/cache/apus-lab/powershell/bin/pwsh") else {
+            print("PowerShell is not installed, so the test of its module is skipped. Run: Lab/setup.sh browser")
+            return
+        }
+        // The test runs the installation command of the manual.
+        try #require(FileManager.default.fileExists(atPath: Checkout.url("Docs/powershell.md").path))
+        let programs = URL(filePath: try LabTools.find().apusd).deletingLastPathComponent().path
+        let script = Checkout.url("PowerShell").path + "/tests/run.sh"
+        let result = try await Command.run(["env", "APUS_PROGRAMS=\(programs)", script, "Basics", labPrefix.own], seconds: 300)
+        #expect(result.isSuccess, "\(result.output)\(result.errors)")
     }
 
     func ansible() async throws {
