@@ -72,7 +72,7 @@ test-changed:
 	@Lab/setup.sh browser
 	@$(TEST) --changed $(ONLY)
 
-SETUP_ALL = Lab/setup.sh browser && Lab/setup.sh files && Lab/setup.sh s3
+SETUP_ALL = Lab/setup.sh browser && Lab/setup.sh files && Lab/setup.sh s3 && Lab/setup.sh directory
 test-all:
 	@$(SETUP_ALL)
 	@$(TEST) --set extended $(if $(AGAIN),,--changed) $(ONLY)

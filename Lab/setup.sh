@@ -5,6 +5,7 @@
 #   browser     also the tools that test the web console and the clients; PowerShell and OpenTofu come from conda-forge, which needs micromamba
 #   bench       also the peers of the benchmarks
 #   files       also the tools that read files in backups
+#   directory   also the directory servers of the sign-in tests: Samba's domain controller and slapd
 #   s3          also the servers of the S3 test: Tinyproxy, and MinIO from conda-forge, which needs micromamba
 #   compiler    only what compiles the programs
 #   package     only what builds the programs and their Debian packages
@@ -61,6 +62,7 @@ case ${1:-} in
   bench) packages+=(etcd-server etcd-client tini) ;;
   browser) packages+=(chromium chromium-driver python3-{pip,venv,setuptools,wheel} nodejs node-typescript oathtool) ;;
   files) packages+=(guestfish libguestfs-xfs linux-image-amd64) ;;
+  directory) packages+=(samba-ad-dc samba-ad-provision slapd ldap-utils) ;;
   s3) packages+=(tinyproxy-bin) ;;
   package) packages=("${building[@]}" build-essential debhelper lintian apt-utils gnupg) ;;
   installer) packages=(mmdebstrap squashfs-tools xorriso dosfstools mtools cpio zstd python3) ;;
@@ -71,7 +73,7 @@ case ${1:-} in
     )
     [ "$1" = node ] || packages+=("${ceph[@]}")
     ;;
-  *) echo "make setup: \"$1\" is not a package set" >&2; sed -n 4,13p "$0" >&2; exit 64 ;;
+  *) echo "make setup: \"$1\" is not a package set" >&2; sed -n 4,14p "$0" >&2; exit 64 ;;
 esac
 # These are for systems in which nothing runs.
 case ${1:-} in compiler | package | installer | node | ceph-node) runs=0 ;; *) runs=1 ;; esac
@@ -143,6 +145,9 @@ if [ ${#missing[@]} != 0 ] || [ $lists = 0 ]; then
     trap 'rm -f "$log"; systemctl -q unmask --runtime "${ceph_units[@]}"; systemctl -q disable "${ceph_units[@]}"' EXIT
     systemctl -q mask --runtime "${ceph_units[@]}" || die "cannot keep the services of Ceph from starting"
   fi
+  # A host that already shares files with Samba keeps its services.
+  enabled_before=" "
+  for unit in smbd nmbd winbind; do ! systemctl -q is-enabled $unit 2>/dev/null || enabled_before+="$unit "; done
   # The lists may be old or absent: refresh them when they do not do.
   if [ $lists = 0 ] || ! quietly "${install[@]}"; then
     quietly timeout 300 apt-get -qq update || die "cannot fetch Debian's package lists; is there a network? $(tail -3 "$log")"
@@ -164,6 +169,11 @@ if [ ${#missing[@]} != 0 ] || [ $lists = 0 ]; then
   if [ -d /run/systemd/system ] && [[ " ${missing[*]} " == *" openssh-server "* ]]; then
     systemctl -q disable --now ssh || die "cannot stop the newly installed SSH server"
   fi
+  # The tests run their own directory servers, so newly installed ones must not serve this host's networks.
+  for server in slapd:slapd samba-ad-dc:{smbd,nmbd,winbind,samba-ad-dc}; do
+    [ -d /run/systemd/system ] && [[ " ${missing[*]} " == *" ${server%:*} "* ]] && [[ $enabled_before != *" ${server#*:} "* ]] || continue
+    systemctl -q disable --now "${server#*:}" || die "cannot stop the newly installed service ${server#*:}"
+  done
   # Debian looks for a management board at every boot, which fails where there is none.
   if [ -d /run/systemd/system ] && [[ " ${missing[*]} " == *" openipmi "* ]]; then systemctl -q disable --now openipmi || :; fi
 fi
