@@ -300,8 +300,9 @@ let package = Package(
         library(
             "Node/ClusterAdmin",
             [
-                "Ceph", "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DiskImages", "EmulatedDisks", "Executors", "FenceAgents",
-                "HostSetup", "Membership", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Notifications", "PAM",
+                "Ceph", "Checksums", "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DiskImages", "EmulatedDisks", "Executors",
+                "FenceAgents", "HostSetup", "Membership", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage",
+                "Notifications", "PAM",
                 "Processes", "QEMU", "SCSI", "SharedDisks", "VMBackup", "VMRuntime", "Validation", "ValidationReport", logging, nioSSL,
             ]),
         library(

@@ -8,7 +8,7 @@
 --- {name: win, memory: 64M, guest: windows, cdrom: [media, empty], disks: [{name: c}], secureBootKeys: 2023, clock: utc, vnc: false}
 --- {name: win, memory: 64M, guest: windows, cdrom: [media, empty], disks: [{name: c}], secureBoot: false, tpm: true}
 --- {name: win, memory: 64M, guest: windows, cdrom: [media, empty], disks: [{name: c}], secureBoot: true, tpm: false}
---- {name: old, memory: 64M, uuid: 2c1f7a90-0000-4000-8000-000000000001, disks: [{name: a, size: 8M}]}
+--- {name: old, memory: 64M, encrypted: false, uuid: 2c1f7a90-0000-4000-8000-000000000001, disks: [{name: a, size: 8M}]}
 --- {name: vm, memory: 64M, uuid: 2c1f7a90-0000-4000-8000-000000000001, disks: [{name: a}]}
 --- {name: vm, memory: 96M, disks: [{name: a}], vcpus: 2, description: "Größe 🚀\nline 2", tags: [Shop, web]}
 --- {name: vm, memory: 64M, disks: [{name: a}], cpu: westmere, cpuFeatures: [aes], machine: pc-i440fx-7.2}

@@ -98,6 +98,7 @@ enum Samples {
     static let roomOrders: [RoomOrder] = [
         .extend(machine: web, disks: ["root": 1 << 30]), .move(machine: web, disks: ["root"], volume: "csv2"), .tidy(machine: web),
         .makeImage(name: imageName, byteCount: 700 << 20, volume: "csv1", maker: n1), .removeImage(name: imageName), .discard(machine: id),
+        .convert(machine: web, encryption: VMEncryption(key: keyStatus.id, nonce: id)),
     ]
     static let roomGrant = RoomGrant(
         machine: machine,
@@ -209,12 +210,22 @@ enum Samples {
     static let createRequest = CreateMachineRequest(definition: definition, volume: "csv1", image: "/srv/debian.raw")
     static let volume = VolumeRequest(volume: "csv1")
     static let rbdImage = RBDImage(monitors: ["192.0.2.1"], pool: "apus", image: "ceph1", user: "apus", key: Secret("a2V5"))
-    static let backendMessages: [any Described] = [
-        AddNFSVolumeRequest(share: ShareName(unchecked: "nas"), label: "nfs1", byteCount: 1 << 40, file: "data.img"),
-        AddLocalVolumeRequest(path: "/srv/data.img", label: "data", byteCount: 1 << 30),
-        AddCephVolumeRequest(image: rbdImage, label: "ceph1", byteCount: 1 << 40), GrowVolumeRequest(volume: "ceph1", byteCount: 2 << 40),
-        UpdateCephVolumeRequest(volume: "ceph1", monitors: ["mon1"], user: "apus", key: rbdImage.key), BackendSummary(.rbd(rbdImage)),
-        VolumeStepRequest(step: .probe(disk: disk, image: rbdImage), index: 7), VolumeStepRequest(step: .syncBackend(disk: disk), index: 7),
+    static let backendMessages: [any Described] =
+        encryptionMessages + [
+            AddNFSVolumeRequest(share: ShareName(unchecked: "nas"), label: "nfs1", byteCount: 1 << 40, file: "data.img"),
+            AddLocalVolumeRequest(path: "/srv/data.img", label: "data", byteCount: 1 << 30),
+            AddCephVolumeRequest(image: rbdImage, label: "ceph1", byteCount: 1 << 40),
+            GrowVolumeRequest(volume: "ceph1", byteCount: 2 << 40),
+            UpdateCephVolumeRequest(volume: "ceph1", monitors: ["mon1"], user: "apus", key: rbdImage.key), BackendSummary(.rbd(rbdImage)),
+            VolumeStepRequest(step: .probe(disk: disk, image: rbdImage), index: 7),
+            VolumeStepRequest(step: .syncBackend(disk: disk), index: 7),
+        ]
+    static let keyStatus = EncryptionKeyStatus(
+        id: EncryptionKeyID(rawValue: "0123456789abcdef"), addedAt: Date(timeIntervalSince1970: 1_800_000_000), isCurrent: true, vms: [web])
+    static let encryptionMessages: [any Described] = [
+        AddEncryptionKeyRequest(key: Secret(String(repeating: "5a", count: 32)), isCurrent: true), keyStatus,
+        EncryptionStatus(keys: [keyStatus], requiredVolumes: ["csv1"]), VolumeEncryptionRequest(volume: "csv1", isRequired: true),
+        EncryptVMRequest(isEncrypted: true),
     ]
     static let drainVolume = DrainVolumeRequest(volume: "csv1", destination: "csv2")
     static let volumeStep = VolumeStepRequest(step: .rescan(disk: disk, byteCount: 1 << 40), index: 7)

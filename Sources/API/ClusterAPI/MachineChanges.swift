@@ -44,6 +44,8 @@ public struct RestoreMachineRequest: Hashable, Described {
 public struct BackupRequest: Hashable, Described {
     /// Absolute path of a directory on the owner node. It is created if it does not exist.
     public var folder: String
+    /// Confirms that the files of an encrypted VM are written unencrypted.
+    public var allowsPlaintext: Bool?
     public init(folder: String) { self.folder = folder }
 }
 
@@ -177,6 +179,8 @@ public enum RoomOrder: Hashable, Sendable, Codable {
     case move(machine: VMName, disks: [String], volume: String, sizes: [String: UInt64]? = nil)
     /// Room of a machine that nothing counts on goes back, and volumes show the rest under its name.
     case tidy(machine: VMName)
+    /// Allocates a destination in another format for each allocation of a VM, on the same volume. nil selects unencrypted data.
+    case convert(machine: VMName, encryption: VMEncryption?)
     case makeImage(name: ImageName, byteCount: UInt64, volume: String?, maker: NodeName)
     case removeImage(name: ImageName)
     /// A deleted machine's.

@@ -76,6 +76,8 @@ public struct AllocationRequest: Hashable, Described {
     public var thinRoom: [String: UInt64]?
     /// Fail if another VM on the network was deployed with one of the static IP addresses.
     public var requiresUniqueIPAddresses: Bool?
+    /// Encryption of the VM whose disks the new VM will replace. If absent, the definition and the volume decide.
+    public var encryption: VMEncryption?
     public init(definition: VMDefinition, volume: String?, owner: NodeName, thinRoom: [String: UInt64]? = nil) {
         self.thinRoom = thinRoom
         self.definition = definition

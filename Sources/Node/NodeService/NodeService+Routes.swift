@@ -38,6 +38,7 @@ extension NodeService {
         add(ImportService.routes) { try $0.requireCluster().imports }
         add(NetworkService.routes) { try $0.requireCluster().networks }
         add(ShareService.routes) { try $0.requireCluster().shares }
+        add(EncryptionService.routes) { try $0.requireCluster().encryption }
         add(DeviceService.routes) { DeviceService(environment: $0.environment) }
         add(NotificationService.routes) { try $0.requireCluster().notifications }
         return routes

@@ -47,6 +47,7 @@ public struct NodeService: Service {
         let replication: ReplicationService
         let networks: NetworkService
         let shares: ShareService
+        let encryption: EncryptionService
         let notifications: NotificationService
         let placement: PlacementService
         let protection: ProtectionMonitor
@@ -117,6 +118,7 @@ public struct NodeService: Service {
                 membership: membership, sites: sites, users: users, backups: backups, replication: replication,
                 networks: NetworkService(environment: environment, context: context, host: networks, storage: storage, machines: machines),
                 shares: ShareService(environment: environment, context: context),
+                encryption: EncryptionService(environment: environment, context: context),
                 notifications: NotificationService(environment: environment, context: context),
                 placement: PlacementService(environment: environment, machines: machines), protection: protection,
                 condition: ConditionMonitor(environment: environment, context: context, storage: storage, volumes: access, host: host),

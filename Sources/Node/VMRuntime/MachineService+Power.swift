@@ -20,5 +20,8 @@ extension MachineService {
         .onOwner(withStatus: Endpoints.convertDisks, needsQuorumTo: "convert disks") { _, vm, call in
             try await DiskConversion.convert(vm, call.body)
         },
+        .onOwner(withStatus: Endpoints.encryptVM, needsQuorumTo: "encrypt or decrypt a VM") { _, vm, call in
+            try await VMEncryptionChange.convert(vm, call.body)
+        },
     ]
 }

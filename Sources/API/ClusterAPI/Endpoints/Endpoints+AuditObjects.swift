@@ -22,6 +22,8 @@ extension Endpoints {
             object(drainVolume) { "volume \($0.volume)" },
             object(resumeVolume) { "volume \($0.volume)" },
             object(removeVolume) { "volume \($0.volume)" },
+            object(setVolumeEncryption) { "volume \($0.volume)" },
+            object(addEncryptionKey) { _ in "new encryption key" },
             object(discoverTargets) { "portal \($0.portal)" },
             object(logInToTarget) { "target \($0.target), portal \($0.portal)" },
             object(createCluster) { "cluster \($0.name)" },

@@ -10,6 +10,8 @@ extension RoomOrder: Described {
             .enumCase("move", [Schema.property("machine", VMName.self), .init("disks", .list(.text())), .init("volume", .text())]),
             .enumCase("tidy", [Schema.property("machine", VMName.self)]),
             .enumCase(
+                "convert", [Schema.property("machine", VMName.self), Schema.property("encryption", VMEncryption.self, optional: true)]),
+            .enumCase(
                 "makeImage",
                 [
                     Schema.property("name", ImageName.self), .init("byteCount", .unsigned), .init("volume", .text(), optional: true),

@@ -9,8 +9,10 @@ extension ClusterSharedVolume {
         var rooms: [VolumeReading.Room] = []
         for partition in found.table.partitions {
             guard let named = found.table.namedExtent(partition, on: disk.id) else { continue }
-            let beginsImage = names[named.name, default: 0] > 1 ? try await hasImage(at: named.extent.byteOffset) : false
-            rooms.append(VolumeReading.Room(named: named, order: partition.id.order, beginsImage: beginsImage))
+            let start = try await firstBlock(of: named.extent)
+            let beginsImage = names[named.name, default: 0] > 1 && start.starts(with: Self.qcow2Magic)
+            let isEncrypted = start.starts(with: Self.luksMagic)
+            rooms.append(VolumeReading.Room(named: named, order: partition.id.order, beginsImage: beginsImage, isEncrypted: isEncrypted))
         }
         var owners: [Int: OwnershipRecord] = [:]
         var unreadable: Set<Int> = []
@@ -25,10 +27,12 @@ extension ClusterSharedVolume {
             disk: disk.id, id: id, label: label, cluster: cluster, rooms: rooms, owners: owners, unreadable: unreadable)
     }
 
-    /// Whether a qcow2 image begins there (docs/interop/qcow2.txt of QEMU).
-    private func hasImage(at byteOffset: UInt64) async throws(VolumeError) -> Bool {
+    private static let qcow2Magic: [UInt8] = [0x51, 0x46, 0x49, 0xfb]
+    private static let luksMagic: [UInt8] = [0x4c, 0x55, 0x4b, 0x53, 0xba, 0xbe]
+
+    private func firstBlock(of extent: Extent) async throws(VolumeError) -> [UInt8] {
         do throws(SharedDiskError) {
-            return try await disk.read(byteOffset: byteOffset, count: disk.blockByteCount).starts(with: [0x51, 0x46, 0x49, 0xfb])
+            return try await disk.read(byteOffset: extent.byteOffset, count: disk.blockByteCount)
         } catch { throw .disk(error) }
     }
 }

@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import DataPath
+import Foundation
 import Logging
 import NodeContext
 import QEMU
@@ -13,17 +14,20 @@ extension StorageAccess {
     ///
     /// - Returns: The machine, incomplete: what was on the disk before is still there.
     func allocate(_ request: AllocationRequest, in registry: any MachineRegistry) async throws -> VirtualMachine {
-        let definition = request.definition
-        var requests = definition.disks.map {
+        var payloads = request.definition.disks.map {
             let byteCount = $0.isThin == true ? request.thinRoom?[$0.name] ?? ThinRoom.first(for: $0.byteCount) : $0.byteCount
-            return RoomRequest(name: VirtualMachine.extentName(definition.name, $0.name), byteCount: byteCount)
+            return RoomRequest(name: VirtualMachine.extentName(request.definition.name, $0.name), byteCount: byteCount)
         }
-        if definition.firmware == .uefi {
-            let name = VirtualMachine.extentName(definition.name, VirtualMachine.firmwareVariablesName)
-            requests.append(RoomRequest(name: name, byteCount: UEFIFirmware().variablesByteCount))
+        if request.definition.firmware == .uefi {
+            let name = VirtualMachine.extentName(request.definition.name, VirtualMachine.firmwareVariablesName)
+            payloads.append(RoomRequest(name: name, byteCount: UEFIFirmware().variablesByteCount))
         }
-        return try await untilNotTaken { [requests] in
+        return try await untilNotTaken { [payloads] in
             let volume = try await volume(labelled: request.volume, in: registry)
+            let encryption = try await encryption(for: request, on: volume.disk.id, in: registry)
+            let definition = request.definition.matching(encryption)
+            let header = DiskLocation(extents: [], encryption: encryption).headerByteCount
+            let requests = payloads.map { RoomRequest(name: $0.name, byteCount: header + $0.byteCount) }
             // Space is tracked by UUID, so a deleted VM with the same UUID would share blocks with the new VM.
             try await discard(definition.id, in: registry)
             // A VM that replaces a purged one gets the same space, which limits fragmentation.
@@ -34,7 +38,7 @@ extension StorageAccess {
                         try await unavailableSpace(on: volume, besides: definition.id, in: registry)
                     } commit: { allotment in
                         try await registry.add(
-                            Self.machine(definition, allotment), allotment.record,
+                            Self.machine(definition, encryption, allotment), allotment.record,
                             requiresUniqueIPAddresses: request.requiresUniqueIPAddresses == true)
                     }
                 }
@@ -42,13 +46,27 @@ extension StorageAccess {
                 do { try await createDiskFiles(for: thick, on: volume) } catch {
                     throw IncompleteAllotment(allotment: allotment, cause: error)
                 }
-                return Self.machine(definition, allotment)
+                return Self.machine(definition, encryption, allotment)
             } catch let failure as IncompleteAllotment {
-                do { try await release(Self.machine(definition, failure.allotment), in: registry) } catch {
+                do { try await release(Self.machine(definition, encryption, failure.allotment), in: registry) } catch {
                     logger.error("failed to free allocated space", metadata: ["vm": "\(definition.name)", "error": "\(error)"])
                 }
                 throw failure.cause
             }
+        }
+    }
+
+    /// The format of a new VM; nil if it is not encrypted.
+    private func encryption(
+        for request: AllocationRequest, on volume: DiskID, in registry: any MachineRegistry
+    ) async throws -> VMEncryption? {
+        guard let state = await registry.state else {
+            guard request.definition.isEncrypted == true || request.encryption != nil else { return nil }
+            throw APIError(.refused, "Encryption is not available with a static node list. Create a cluster first.", node: name)
+        }
+        if let given = request.encryption { return given }
+        do { return try state.encryption(forNew: request.definition, on: volume, nonce: UUID()) } catch {
+            throw APIError(.refused, "Cannot encrypt \(request.definition.name). \(error)", node: name)
         }
     }
 
@@ -58,12 +76,14 @@ extension StorageAccess {
         return try await body()
     }
 
-    private static func machine(_ definition: VMDefinition, _ allotment: Allotment) -> VirtualMachine {
+    private static func machine(_ definition: VMDefinition, _ encryption: VMEncryption?, _ allotment: Allotment) -> VirtualMachine {
         let extents = allotment.extents.map(\.extent)
         let disks = zip(definition.disks.map(\.name), extents)
-        return VirtualMachine(
+        var machine = VirtualMachine(
             definition: definition, extents: Dictionary(disks) { first, _ in first },
             firmwareVariables: definition.firmware == .uefi ? extents.last : nil, ownershipSlot: allotment.slot, isIncomplete: true)
+        machine.encryption = encryption
+        return machine
     }
 
     /// - Parameter label: nil for the one with the most room.

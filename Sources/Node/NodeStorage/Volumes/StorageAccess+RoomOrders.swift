@@ -13,6 +13,8 @@ extension StorageAccess {
         case .extend(let name, let disks): return RoomGrant(machine: try await extend(name, disks, in: registry))
         case .move(let name, let disks, let volume, let sizes):
             return RoomGrant(machine: try await makeRoomToMove(name, disks, sizes ?? [:], to: volume, in: registry))
+        case .convert(let name, let encryption):
+            return RoomGrant(machine: try await allocateConversion(of: name, to: encryption, in: registry))
         case .tidy(let name):
             guard let inLog = await registry.state?.machines[name] else { return RoomGrant() }
             return RoomGrant(machine: try await tidy(inLog, in: registry))
@@ -38,7 +40,9 @@ extension StorageAccess {
         // Each on its own volume, because it is one run of bytes to its machine.
         let volumes = Dictionary(grouping: disks.keys) { [machine] in machine.extents[$0]?.disk ?? machine.ownershipSlot.disk }
         for (id, names) in volumes.sorted(by: { $0.key < $1.key }) {
-            let disks = disks.filter { names.contains($0.key) }
+            var disks = disks.filter { names.contains($0.key) }
+            // The UEFI variables are replaced, not extended.
+            for name in names where machine.extents[name] == nil { disks[name]? += machine.location(of: name).headerByteCount }
             machine = try await give(disks, on: try await volume(id), to: name, in: registry) { $0.adding($1) }
         }
         return machine
@@ -51,15 +55,42 @@ extension StorageAccess {
         let machine = try await machine(name, in: registry)
         let volume = try await volume(labelled: label, in: registry)
         let room = disks.filter { name in machine.extents(of: name).first.map { $0.disk != volume.disk.id || sizes[name] != nil } ?? false }
-            .map { ($0, sizes[$0] ?? machine.room(of: $0)) }
+            .map { ($0, machine.location(of: $0).headerByteCount + (sizes[$0] ?? machine.room(of: $0))) }
         guard !room.isEmpty else { return machine }
         let moving = try await give(Dictionary(room) { first, _ in first }, on: volume, to: name, in: registry) { machine, extents in
             var machine = machine
-            machine.moves = extents.mapValues { DiskMove(extents: [$0]) }
+            machine.moves = extents.mapValues { [encryption = machine.encryption] in DiskMove(extents: [$0], encryption: encryption) }
             return machine
         }
         try await createDiskFiles(for: machine.thickDisks(afterMoveWith: sizes).flatMap { moving.moves?[$0]?.extents ?? [] }, on: volume)
         return moving
+    }
+
+    /// Adds a move to each allocation. After a failure, ``RoomOrder/tidy(machine:)`` frees the moves that were added.
+    private func allocateConversion(
+        of name: VMName, to encryption: VMEncryption?, in registry: any MachineRegistry
+    ) async throws -> VirtualMachine {
+        let original = try await machine(name, in: registry)
+        guard original.moves == nil, original.erasure == nil else {
+            throw APIError(.refused, "The disks of \(name) are being moved or erased. Try again later.", node: self.name)
+        }
+        let header = DiskLocation(extents: [], encryption: encryption).headerByteCount
+        var machine = original
+        for id in original.neededDisks {
+            let names = original.diskNames(on: id)
+            guard !names.isEmpty else { continue }
+            let volume = try await volume(id)
+            let sizes = Dictionary(uniqueKeysWithValues: names.map { ($0, header + original.room(of: $0)) })
+            machine = try await give(sizes, on: volume, to: name, in: registry) { machine, extents in
+                var machine = machine
+                let added = extents.mapValues { DiskMove(extents: [$0], encryption: encryption) }
+                machine.moves = (machine.moves ?? [:]).merging(added) { $1 }
+                return machine
+            }
+            let thick = machine.thickDisks(afterMoveWith: [:]).filter(names.contains)
+            try await createDiskFiles(for: thick.flatMap { machine.moves?[$0]?.extents ?? [] }, on: volume)
+        }
+        return machine
     }
 
     private func machine(_ name: VMName, in registry: any MachineRegistry) async throws -> VirtualMachine {
@@ -108,7 +139,7 @@ extension StorageAccess {
         let loose = Set(inLog.machine.namedExtents).subtracting(tidy.namedExtents)
         let id = inLog.machine.definition.id
         for (disk, extents) in Dictionary(grouping: tidy.namedExtents, by: \.extent.disk) { try await volume(disk).name(extents) }
-        guard !loose.isEmpty else { return tidy }
+        guard !loose.isEmpty || tidy.erasure != inLog.machine.erasure else { return tidy }
         for (disk, extents) in Dictionary(grouping: loose, by: \.extent.disk) {
             try await volume(disk).takeBack(extents, nil, of: id) { try await registry.use(of: disk, besides: id) }
         }

@@ -84,7 +84,7 @@ package struct VolumeAllocator: NodeComponent {
     package func change(_ order: RoomOrder) async throws(APIError) -> RoomGrant {
         try await requireQuorum(to: "write volume metadata")
         switch order {
-        case .makeImage, .move: try await waitForWriteAccess(to: order.volumes)
+        case .makeImage, .move, .convert: try await waitForWriteAccess(to: order.volumes)
         // A node without access to the SAN must still be able to forward the other requests.
         default: if peers.isCoordinator { try await waitForWriteAccess(to: order.volumes) }
         }
@@ -156,7 +156,7 @@ extension RoomOrder {
         case .extend(let name, let disks):
             guard let machine = state.machines[name]?.machine else { return [] }
             return disks.keys.map { machine.extents[$0]?.disk ?? machine.ownershipSlot.disk }
-        case .tidy(let name): return state.machines[name]?.machine.disks ?? []
+        case .tidy(let name), .convert(let name, _): return state.machines[name]?.machine.disks ?? []
         case .move(_, _, let label, _), .beginTransfer(_, _, _, let label): return state.volumeIDs(labeled: label)
         case .makeImage(_, _, let label, _): return state.volumeIDs(labeled: label)
         case .removeImage(let name): return state.images?[name].map { [$0.extent.disk] } ?? []

@@ -75,6 +75,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case changeVolume(change: VolumeChange)
     /// From level 16 on.
     case changeLeases(change: LeaseChange)
+    /// Changes the encryption keys, or the encryption policy of a volume. From level 24 on.
+    case changeEncryption(change: EncryptionChange)
 
     /// `epoch` is that of the ownership record that was written when its slot was claimed: both count on from there.
     case addMachine(machine: VirtualMachine, owner: NodeID, epoch: UInt64)
@@ -211,6 +213,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .setNetwork, .removeNetwork: 8
         case .setShare(let record) where record.share.use == .volumes: ClusterState.nfsLevel
         case .recordPartialFence, .changeVolume(.addBackend(_, .nfs)): ClusterState.nfsLevel
+        case .changeEncryption: ClusterState.encryptionLevel
+        case .addDisk(let disk) where disk.requiresEncryption != nil: ClusterState.encryptionLevel
         case .setShare, .removeShare: ClusterState.consoleLevel
         case .changeVolume(.addBackend), .changeVolume(.updateImage), .changeVolume(.removeBackend): ClusterState.backendLevel
         case .changeVolume(.moveLocalDisk), .changeLeases(.beginDiscard), .changeLeases(.endDiscard): ClusterState.outcomeLevel

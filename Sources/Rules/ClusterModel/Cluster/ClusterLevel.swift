@@ -28,7 +28,7 @@
 /// - 21: disk buses, adapter models, network boot, templates, hot-add, warm imports
 /// - 22: failovers that end with the start, pending device changes, Secure Boot and the TPM as settings
 /// - 23: acknowledged warnings, file shares
-/// - 24: volumes on NFS
+/// - 24: volumes on NFS, encryption at rest
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
@@ -62,6 +62,8 @@ extension ClusterState {
     public static let consoleLevel = 23
     /// From here on volumes can be on NFS shares.
     public static let nfsLevel = 24
+    /// From here on VMs can be encrypted.
+    public static let encryptionLevel = 24
     /// How many extents a volume of this cluster can hold.
     public var extentLimit: Int { hasLevel(Self.volumeLevel) ? VolumeLimits.extentCount : VolumeLimits.legacyExtentCount }
     /// How long, in milliseconds, a new cluster writes nothing in clear to the witness although not all nodes have said what they understand.
@@ -87,6 +89,7 @@ extension ClusterState {
         stored.normalizeDeviceModels()
         stored.normalizeSecurity()
         if stored.isTemplate == false { stored.isTemplate = nil }
+        if stored.isEncrypted == false { stored.isEncrypted = nil }
         return stored.level < Self.hardwareLevel ? nil : obstacle(to: .planMachine(machine: stored.name, definition: stored))
     }
 }

@@ -155,6 +155,8 @@ public struct ClusterDisk: Hashable, Sendable, Codable {
     public var addedAt: WallTime
     /// True while the volume accepts no new VMs or images; otherwise nil. From level 12 on.
     public var isDraining: Bool?
+    /// True if the volume accepts only encrypted VMs; otherwise nil. From level 24 on.
+    public var requiresEncryption: Bool?
     public init(id: DiskID, use: Use, addedAt: WallTime) {
         self.id = id
         self.use = use

@@ -86,6 +86,8 @@ public struct ClusterState: Hashable, Sendable, Codable {
     public var areKeysDue: Bool?
     /// The key of Corosync's links, base64; nil while it is the one that the members got when they joined.
     public var corosyncKey: Secret?
+    /// The keys for encryption at rest; nil for none. The last key is current. From level 24 on.
+    public var encryptionKeys: [EncryptionKey]?
     /// By serial.
     public var certificates: [String: IssuedCertificate] = [:]
     /// nil while there has never been one.

@@ -47,6 +47,9 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case backendRemoved = "backend-removed"
     case volumeDraining = "volume-draining"
     case volumeResumed = "volume-resumed"
+    case volumeEncryptionSet = "volume-encryption-set"
+    case encryptionKeyAdded = "encryption-key-added"
+    case encryptionKeyRemoved = "encryption-key-removed"
     case imageAdded = "image-added"
     case imageRemoved = "image-removed"
     case networkSet = "network-set"
@@ -214,6 +217,8 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
         case .diskAdded: .diskAdded
         case .diskRemoved: .diskRemoved
         case .volumeDraining, .volumeResumed, .backendAdded, .backendChanged, .backendRemoved: .diskChanged
+        case .volumeEncryptionSet: .diskChanged
+        case .encryptionKeyAdded, .encryptionKeyRemoved: .noted
         case .imageAdded: .imageAdded
         case .imageRemoved: .imageRemoved
         case .vmCreated, .vmUndeleted: .machineAdded

@@ -69,7 +69,8 @@ extension VMDefinition {
 extension VirtualMachine {
     /// The least ``ClusterCommand/level`` at which every node keeps all of it.
     public var level: Int {
-        if pendingRemovals != nil { return ClusterState.outcomeLevel }
+        if !encryptionKeyIDs.isEmpty || erasure != nil { return ClusterState.encryptionLevel }
+        if pendingRemovals != nil { return max(ClusterState.outcomeLevel, definition.level) }
         if hasJournal != nil { return max(ClusterState.siteLevel, definition.level) }
         if moves?[Self.firmwareVariablesName] != nil { return max(ClusterState.volumeLevel, definition.level) }
         let own = partialSnapshot != nil ? 6 : moreExtents != nil || detached != nil || reverting != nil || moves != nil ? 4 : 1

@@ -55,6 +55,8 @@ public struct VMDefinition: Hashable, Sendable, Codable {
     public var freezesForBackup: Bool?
     /// True for a template, which cannot start and is the source of new VMs; otherwise nil. From level 21 on.
     public var isTemplate: Bool?
+    /// True if the disks, saved memory, UEFI variables and TPM state are encrypted; otherwise nil. From level 24 on.
+    public var isEncrypted: Bool?
 
     public init(
         name: VMName, id: UUID, memoryMiB: Int, vcpus: Int, cpuModel: String, machineType: String, firmware: Firmware,

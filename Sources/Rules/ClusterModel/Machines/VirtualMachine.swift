@@ -38,6 +38,10 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
     ///
     /// A device leaves the definition when QEMU has removed it.
     public var pendingRemovals: [VMDevice]?
+    /// Present if each allocation of the VM is a LUKS container. Requires configuration level 24.
+    public var encryption: VMEncryption?
+    /// Previous disks of an encrypted VM that are being erased. Requires configuration level 24.
+    public var erasure: PlaintextErasure?
 
     public init(
         definition: VMDefinition, extents: [String: Extent], moreExtents: [String: [Extent]]? = nil, detached: [VMDisk]? = nil,
@@ -73,8 +77,8 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
         moreExtents = more.isEmpty ? nil : more
     }
 
-    /// What a disk has on its volume, in bytes; of a thin one that is less than its size.
-    public func room(of disk: String) -> UInt64 { extents(of: disk).reduce(0) { $0 + $1.byteCount } }
+    /// What a disk has on its volume, in bytes; of a thin one that is less than its size. A LUKS header does not count.
+    public func room(of disk: String) -> UInt64 { location(of: disk).payloadByteCount }
 
     /// All that it has on shared disks, with the names that volumes show: `MACHINE/DISK`. First those of its disks, in their order.
     public var namedExtents: [NamedExtent] {
@@ -82,7 +86,7 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
         let others = extents.count > disks.count ? extents.keys.filter { !disks.contains($0) }.sorted() : []
         return (disks + others + [Self.firmwareVariablesName]).flatMap { disk in
             (extents(of: disk) + (moves?[disk]?.extents ?? [])).map { NamedExtent(name: Self.extentName(name, disk), extent: $0) }
-        }
+        } + (erasure?.extents ?? [])
     }
     /// Every shared disk that it cannot run without, in order. Room that it is about to get or to give back may lie on others.
     public var neededDisks: [DiskID] {
@@ -103,7 +107,7 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
     /// The sizes of the disks that replication transfers, by name. The UEFI variables and the TPM state count as one disk.
     public var replicatedDisks: [String: UInt64] {
         var sizes = Dictionary(definition.disks.map { ($0.name, $0.byteCount) }) { first, _ in first }
-        if definition.firmware == .uefi { sizes[Self.firmwareVariablesName] = firmwareVariables?.byteCount }
+        if definition.firmware == .uefi { sizes[Self.firmwareVariablesName] = firmwareVariablesByteCount }
         return sizes
     }
 }
@@ -116,20 +120,24 @@ public struct DiskMove: Hashable, Sendable, Codable {
     ///
     /// If true, ``VirtualMachine/extents(of:)`` returns the new extents, and ``extents`` are to be freed.
     public var isDone: Bool
-    public init(extents: [Extent], isDone: Bool = false) {
+    /// Encryption of the data in the extents. Absent if it is not encrypted.
+    public var encryption: VMEncryption?
+    public init(extents: [Extent], isDone: Bool = false, encryption: VMEncryption? = nil) {
+        self.encryption = encryption
         self.extents = extents
         self.isDone = isDone
     }
 }
 
 extension VirtualMachine {
-    /// The same once disks have arrived on their new volume.
+    /// The same once disks have arrived on their new volume. A change of ``encryption`` must include all ``allocationNames``.
     public func completing(_ disks: some Sequence<String>) -> VirtualMachine {
         var copy = self
         for disk in disks {
             guard let move = moves?[disk], !move.isDone, !move.extents.isEmpty else { continue }
-            copy.moves?[disk] = DiskMove(extents: extents(of: disk), isDone: true)
+            copy.moves?[disk] = DiskMove(extents: extents(of: disk), isDone: true, encryption: encryption)
             copy.place(disk, at: move.extents)
+            (copy.encryption, copy.definition) = (move.encryption, copy.definition.matching(move.encryption))
         }
         return copy
     }

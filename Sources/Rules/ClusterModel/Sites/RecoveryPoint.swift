@@ -35,6 +35,8 @@ public struct ReplicationProgress: Hashable, Sendable, Codable {
     public var problem: String?
     /// Why the last point that was to be application-consistent is only crash-consistent.
     public var freezeProblem: String?
+    /// True if the VM is encrypted and its replica is not. Otherwise absent.
+    public var isReplicaUnencrypted: Bool?
 
     public init() {}
 }

@@ -105,6 +105,8 @@ public struct SharedDiskStatus: Hashable, Sendable, Codable {
     public var pendingDiscardByteCount: UInt64?
     /// Absent for a LUN of the SAN.
     public var backend: BackendSummary?
+    /// True if the volume accepts only encrypted VMs. Otherwise absent.
+    public var requiresEncryption: Bool?
 
     public init(
         id: DiskID, lun: Int, vendor: String, product: String, serial: String, byteCount: UInt64, blockByteCount: Int,

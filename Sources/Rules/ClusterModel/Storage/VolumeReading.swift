@@ -9,7 +9,10 @@ public struct VolumeReading: Hashable, Sendable {
         public var order: UInt64?
         /// A disk image begins there. Looked at only where several extents have one name.
         public var beginsImage: Bool
-        public init(named: NamedExtent, order: UInt64?, beginsImage: Bool = false) {
+        /// Whether the extent begins with a LUKS header.
+        public var isEncrypted: Bool
+        public init(named: NamedExtent, order: UInt64?, beginsImage: Bool = false, isEncrypted: Bool = false) {
+            self.isEncrypted = isEncrypted
             self.named = named
             self.order = order
             self.beginsImage = beginsImage

@@ -14,13 +14,16 @@ extension ClusterMachine {
         let needed = neededByteCounts
         var tidy = machine
         tidy.moves = nil
+        let unerased = machine.unerasedExtents
+        tidy.erasure = unerased.isEmpty ? nil : PlaintextErasure(extents: unerased)
         for name in machine.extents.keys {
             guard let byteCount = needed[name] else {
                 tidy.extents[name] = nil
                 tidy.moreExtents?[name] = nil
                 continue
             }
-            var left = byteCount - min(byteCount, machine.extents[name]?.byteCount ?? 0)
+            let first = DiskLocation(extents: machine.extents[name].map { [$0] } ?? [], encryption: machine.encryption)
+            var left = byteCount - min(byteCount, first.payloadByteCount)
             let more = (machine.moreExtents?[name] ?? []).prefix { extent in
                 defer { left -= min(left, extent.byteCount) }
                 return left > 0
@@ -44,7 +47,7 @@ extension VirtualMachine {
         let names = Set(new.disks.map(\.name))
         let rest = storedDisks.filter { !names.contains($0.name) }.map { VMDisk(name: $0.name, byteCount: $0.byteCount, isThin: $0.isThin) }
         var copy = self
-        (copy.definition, copy.detached) = (new, rest.isEmpty ? nil : rest)
+        (copy.definition, copy.detached) = (new.matching(encryption), rest.isEmpty ? nil : rest)
         return copy.withPendingRemovals(pendingRemovals ?? [])
     }
 

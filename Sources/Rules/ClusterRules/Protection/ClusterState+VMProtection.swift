@@ -133,6 +133,14 @@ extension ClusterMachine {
 }
 
 extension ReplicaStatus {
+    /// What needs attention although the replica protects the VM.
+    private var warning: String? {
+        if progress?.isReplicaUnencrypted == true {
+            return "The VM is encrypted, but its replica is not. Run at \(site): apus vm encrypt \(name)"
+        }
+        return progress?.freezeProblem.map { "The last freeze failed. \($0)" }
+    }
+
     /// The protection that this status shows.
     ///
     /// - Parameter time: When the lag was measured.
@@ -141,7 +149,7 @@ extension ReplicaStatus {
         let start = siteFailover ?? ProtectionStatus(.unknown, reason: "It is unknown whether a site failover could start the VM.")
         return switch health {
         case .ok where start.state == .protected:
-            ProtectionStatus(.protected, reason: progress?.freezeProblem.map { "The last freeze failed. \($0)" }, newestAt: newest)
+            ProtectionStatus(.protected, reason: warning, newestAt: newest)
         case .ok: ProtectionStatus(start.state, reason: start.reason, newestAt: newest)
         case .syncing: ProtectionStatus(.pending, reason: "No recovery point is known yet.")
         case .failing, .late: ProtectionStatus(.unprotected, reason: problem ?? "Replication is late.", newestAt: newest)

@@ -25,7 +25,7 @@ public struct ProtectionAssessment: Sendable {
         }
         let witness = state.witnessImpact
         let problems =
-            nodes.problems + vms.problems + state.backupPlanProblems + state.rehearsalProblems
+            nodes.problems + vms.problems + state.backupPlanProblems + state.rehearsalProblems + state.encryptionProblems
             + state.quorumProblems(impacts + [witness].compactMap(\.self))
         var report = ProtectionReport(
             problems: state.linkingCauses(of: problems, failoverCauses: vms.failoverCauses), machines: vms.machines)

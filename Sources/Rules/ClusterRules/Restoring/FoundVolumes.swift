@@ -47,7 +47,7 @@ struct FoundVolumes {
         machine.moreExtents = machine.moreExtents?.mapValues { $0.map(place) }
         machine.firmwareVariables = machine.firmwareVariables.map(place)
         machine.ownershipSlot.disk = found[machine.ownershipSlot.disk]?.disk ?? machine.ownershipSlot.disk
-        machine.moves = machine.moves?.mapValues { DiskMove(extents: $0.extents.map(place), isDone: $0.isDone) }
+        machine.moves = machine.moves?.mapValues { DiskMove(extents: $0.extents.map(place), isDone: $0.isDone, encryption: $0.encryption) }
         return machine
     }
 }

@@ -55,6 +55,10 @@ struct MachineSearch {
         guard machine.reverting == nil, machine.moves?.values.allSatisfy(\.isDone) ?? true else {
             throw .uncertain("its disks were being moved or reverted at the time of the backup")
         }
+        // The space may have been erased and reused since then.
+        guard machine.erasure == nil, machine.unerasedExtents.isEmpty else {
+            throw .uncertain("it was being encrypted at the time of the backup")
+        }
         guard state.machines[former.name] == nil else { throw .uncertain("this cluster has another VM with the same name") }
         let record = try record(of: machine)
 
@@ -114,6 +118,12 @@ struct MachineSearch {
                 "its disk \(disk) is not at the recorded location: the disk was moved, the VM was renamed, or the space was reused")
         }
         more.removeAll { own.contains($0.named.extent) }
+        // A guest can write its own LUKS header to an unencrypted disk, so only a missing header is conclusive.
+        if found.machine.encryption != nil, found.machine.storedDisk(disk) != nil,
+            known.contains(where: { $0.named.extent == own.first && !$0.isEncrypted })
+        {
+            throw .uncertain("its disk \(disk) is no longer encrypted")
+        }
         // What it left behind when it was moved is taken back as soon as the machine is there, if nobody else has it.
         if let former = found.machine.moves?[disk]?.extents {
             if former.allSatisfy({ extent in more.contains { $0.named.extent == extent } }) {
@@ -135,7 +145,7 @@ struct MachineSearch {
         let isOwn =
             more.allSatisfy { $0.named.extent.disk == own.last?.disk && !others.contains($0.named.extent) }
             // A new image belongs to another VM, or to a thick disk that a site failover has converted.
-            && !more.contains(where: \.beginsImage) && (isThin || !mayHaveNewcomers)
+            && !more.contains { $0.beginsImage || $0.isEncrypted } && (isThin || !mayHaveNewcomers)
         guard isOwn, let grown = Self.inOrder(more, after: known) else {
             throw .uncertain("either its disk \(disk) has grown since the backup, or another VM has the same name")
         }

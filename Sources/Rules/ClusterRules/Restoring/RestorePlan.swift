@@ -32,8 +32,10 @@ public struct RestorePlan: Hashable, Sendable {
         let volumes = FoundVolumes(backup, readings)
         for disk in backup.disks {
             guard let reading = volumes.volume(formerlyOn: disk.id), state.disks[reading.disk] == nil else { continue }
-            disks.append(
-                ClusterDisk(id: reading.disk, use: .clusterSharedVolume(id: reading.id, label: reading.label), addedAt: disk.addedAt))
+            var found = ClusterDisk(
+                id: reading.disk, use: .clusterSharedVolume(id: reading.id, label: reading.label), addedAt: disk.addedAt)
+            found.requiresEncryption = disk.requiresEncryption
+            disks.append(found)
         }
         labels = Dictionary(volumes.readings.map { ($0.disk, $0.label) }) { first, _ in first }
         findImages(backup, volumes, state)

@@ -7,15 +7,17 @@ public enum JournalSpace {
     /// The other extents become the source of a completed ``DiskMove``, which every release frees, also after a crash.
     public static func truncating(_ machine: VirtualMachine, to byteCount: UInt64) -> VirtualMachine? {
         let extents = machine.extents(of: VirtualMachine.journalName)
+        let needed = max(byteCount, 1) + machine.location(of: VirtualMachine.journalName).headerByteCount
         var total: UInt64 = 0
         let kept = extents.prefix { extent in
             defer { total += extent.byteCount }
-            return total < max(byteCount, 1)
+            return total < needed
         }
         guard kept.count < extents.count, machine.moves == nil else { return nil }
         var truncated = machine
         truncated.place(VirtualMachine.journalName, at: Array(kept))
-        truncated.moves = [VirtualMachine.journalName: DiskMove(extents: Array(extents[kept.count...]), isDone: true)]
+        let surplus = DiskMove(extents: Array(extents[kept.count...]), isDone: true, encryption: machine.encryption)
+        truncated.moves = [VirtualMachine.journalName: surplus]
         return truncated
     }
 

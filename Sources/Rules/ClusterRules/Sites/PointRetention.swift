@@ -39,7 +39,8 @@ public struct PointRetention: Hashable, Sendable {
         keepsPoints = !commits && (vm.canSwitchPoint || hasOthers && isSupported)
         if vm.canSwitchPoint ? vm.needsRestore(of: point) : keepsPoints {
             let disks = machine.storedDisks.filter { !journal.unrelatedDisks.contains($0.name) }
-            if !vm.canSwitchPoint { convertedDisks = disks.filter(InPlaceConversion.applies) }
+            // A conversion prepends an extent, which would displace a LUKS header.
+            if !vm.canSwitchPoint, machine.encryption == nil { convertedDisks = disks.filter(InPlaceConversion.applies) }
             let copied = disks.filter { $0.isThin != true && !convertedDisks.contains($0) }
             let copiedBytes = copied.reduce(0) { $0 + $1.byteCount }
             for disk in disks where point != journal.newest && !copied.contains(disk) {
@@ -51,7 +52,7 @@ public struct PointRetention: Hashable, Sendable {
                     warnings.append("\(name) starts after \(Quantity.text(roundingDown: copiedBytes)) of thick disks are rewritten.")
                 }
             } else {
-                reserveCopy(of: copiedBytes + (machine.firmwareVariables?.byteCount ?? 0), besides: journal.usedBytes, in: machine)
+                reserveCopy(of: copiedBytes + (machine.firmwareVariablesByteCount ?? 0), besides: journal.usedBytes, in: machine)
                 planConversion(of: machine)
             }
         }

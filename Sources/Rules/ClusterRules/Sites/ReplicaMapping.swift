@@ -37,6 +37,8 @@ public struct ReplicaMapping: Sendable {
             local.interfaces[index] = try map(adapter, own: own)
         }
         guard let machine = current?.machine else { return local }
+        // Each site converts its own copy.
+        local = local.matching(machine.encryption)
         guard Set(machine.storedDisks.map(\.name) + remote.disks.map(\.name)).count <= Self.diskLimit else {
             throw ReplicaRejection("The replica of \(remote.name) has too many detached disks. Delete the replica at the other site.")
         }
@@ -119,7 +121,7 @@ extension ClusterMachine {
     /// The definition of a replica after a revert to a recovery point. The VM keeps its name and its provisioning, and images and
     /// networks that no longer exist are not used.
     public func definition(revertedTo old: VMDefinition, in state: ClusterState) -> VMDefinition {
-        var definition = old
+        var definition = old.matching(machine.encryption)
         definition.name = name
         definition.emptyDrives { state.images?[$0]?.digest == nil }
         if old.interfaces.compactMap(\.network).contains(where: { state.machineNetworks?[$0] == nil }) {

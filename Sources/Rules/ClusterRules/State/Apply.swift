@@ -77,6 +77,7 @@ public func apply(
     case .removeDisk(let disk): try state.removeDisk(disk, at: place)
     case .changeVolume(let change): try state.changeVolume(change, at: place)
     case .changeLeases(let change): try state.changeLeases(change, at: place)
+    case .changeEncryption(let change): try state.changeEncryption(change, at: place)
 
     case .addMachine(let machine, let owner, let epoch): try state.addMachine(machine, owner: owner, epoch: epoch, at: place)
     case .changeMachine(let machine): try state.changeMachine(machine, at: place)

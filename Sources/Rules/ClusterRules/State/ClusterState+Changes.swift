@@ -10,6 +10,8 @@ extension ClusterState {
             try checkImages(of: definition)
             try checkNetworks(of: definition, before: machine.machine.definition)
         }
+        if let problem = definition.flatMap(machine.machine.definition.encryptionObstacle) { throw .invalidSetting(problem) }
+        let definition = definition?.matching(machine.machine.encryption)
         let planned = definition == machine.machine.definition ? nil : definition
         guard planned != machine.planned else { return }
         machines[name]?.planned = planned

@@ -18,6 +18,7 @@ extension ClusterState {
             throw .invalidSetting("The failover of \(name) is not committed. Commit it first with: apus replica commit \(name)")
         }
         guard vm.machine.moves == nil else { throw .invalidSetting("The disks of \(name) are being moved. Try again after the move.") }
+        guard vm.machine.erasure == nil else { throw .invalidSetting("The previous disks of \(name) are being erased. Try again later.") }
     }
 
     mutating func restoreInPlace(
@@ -32,12 +33,16 @@ extension ClusterState {
             try checkInPlaceRestore(of: vm.name)
             guard vm.desired == .stopped else { throw .machineNotStopped(vm.name) }
         }
+        // The VM keeps its journal, so all allocations must have one format.
+        guard staging.machine.encryption == old.machine.encryption else {
+            throw .invalidSetting("The encryption of \(name) changed during the restore. Restore the backup again.")
+        }
         try checkImages(of: definition)
         try checkNetworks(of: definition, before: old.machine.definition)
 
         // An ownership record contains the UUID of its VM, so each slot stays with its UUID.
         var (restored, replaced) = (staging.machine, old.machine)
-        (restored.definition, restored.ownershipSlot) = (definition, old.machine.ownershipSlot)
+        (restored.definition, restored.ownershipSlot) = (definition.matching(restored.encryption), old.machine.ownershipSlot)
         (replaced.definition.id, replaced.ownershipSlot) = (stagingID, staging.machine.ownershipSlot)
         // The journal belongs to the replication, which continues.
         restored.place(VirtualMachine.journalName, at: old.machine.extents(of: VirtualMachine.journalName))

@@ -31,6 +31,7 @@ extension ClusterState {
         guard !isDiscarding(machine.allExtents) else { throw .roomTaken(machine.name, by: machine.name) }
         try checkImages(of: machine.definition)
         try checkNetworks(of: machine.definition)
+        try checkEncryption(of: machine, replacing: nil)
         machines[machine.name] = ClusterMachine(machine: machine, owner: owner, epoch: epoch, desired: .stopped)
         recordNaming(of: machine.name, at: place)
         forgetHolder(of: machine.name)
@@ -57,7 +58,10 @@ extension ClusterState {
         if new.definition.isTemplate == true, old.isActive { throw .machineNotStopped(new.name) }
         if new.definition.cdroms != old.machine.definition.cdroms { try checkImages(of: new.definition) }
         try checkNetworks(of: new.definition, before: old.machine.definition)
+        try checkEncryption(of: new, replacing: old.machine)
         machines[new.name]?.machine = new
+        // A definition from a snapshot or a recovery point can predate the encryption.
+        if new.encryption != nil { machines[new.name]?.machine.definition.isEncrypted = true }
         leaseExtents(of: old, keeping: new.allExtents, at: place)
         if old.planned == new.definition { machines[new.name]?.planned = nil }
         switch (old.machine.isIncomplete == true, new.isIncomplete == true) {
@@ -90,6 +94,7 @@ extension ClusterState {
         guard machine.machine.isIncomplete != true else { throw .machineIncomplete(name) }
         guard machine.machine.definition.isTemplate != true else { throw .invalidSetting(VMDefinition.startRefusal(ofTemplate: name)) }
         if let obstacle = replicationObstacle(toStarting: machine) { throw .invalidSetting(obstacle) }
+        if let problem = missingKeyProblem(of: machine.machine) { throw .invalidSetting(problem) }
         // Wanting twice what is wanted already is no mistake; the effect is safe to repeat.
         if machine.desired != .running {
             if let rival = rival(of: name) { throw .sharesRoom(name, with: rival) }

@@ -108,6 +108,7 @@ struct LegacyEventText {
             .replicaFailedOver, .replicaFailedBack, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite:
             code.rawValue
         case .shareSet, .shareRemoved, .warningAcknowledged, .acknowledgmentWithdrawn, .acknowledgmentExpired: code.rawValue
+        case .volumeEncryptionSet, .encryptionKeyAdded, .encryptionKeyRemoved: code.rawValue
         case .nodePartlyFenced: code.rawValue
         case .failoverPointChanged, .failoverCommitted: code.rawValue
         case .vmFailoverStarted, .vmStartFailed, .vmStartBlocked: code.rawValue

@@ -73,8 +73,8 @@ extension Extent {
 extension VirtualMachine {
     /// As ``namedExtents``, without names: making these takes longer than comparing thousands of machines.
     public var allExtents: [Extent] {
-        Array(extents.values) + (moreExtents?.values.flatMap { $0 } ?? []) + (firmwareVariables.map { [$0] } ?? [])
-            + (moves?.values.flatMap(\.extents) ?? [])
+        let leaving: [Extent] = (moves?.values.flatMap(\.extents) ?? []) + (erasure?.extents.map(\.extent) ?? [])
+        return Array(extents.values) + (moreExtents?.values.flatMap { $0 } ?? []) + (firmwareVariables.map { [$0] } ?? []) + leaving
     }
 
     /// Whether a block or the ownership slot of one belongs to the other, too.

@@ -52,6 +52,7 @@ extension ClusterState {
         let pending = (pendingDiscards ?? []).filter { $0.disk == disk.id }.excluding(disk.extents.map(\.extent) + [outside])
         disk.pendingDiscardByteCount = pending.isEmpty ? nil : pending.reduce(0) { $0 + $1.byteCount }
         disk.extentLimit = extentLimit
+        disk.requiresEncryption = disks[disk.id]?.requiresEncryption
         disk.volumeState = disks[disk.id].map { $0.isDraining == true ? .draining : .active } ?? .unused
         return disk
     }
