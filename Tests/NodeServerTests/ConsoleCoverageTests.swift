@@ -19,6 +19,7 @@ struct ConsoleCoverageTests {
         "cluster status": "Cluster summary", "cluster update": "Update hosts…",
         "disk init": "Create volume…", "disk list": "All disks", "disk show": "Ceph image",
         "disk add local": "Add local volume…", "disk add ceph": "Add Ceph volume…", "disk set": "Ceph settings",
+        "disk add nfs": "Add NFS volume…",
         "disk grow": "Grow volume", "disk drain": "Drain volume", "disk resume": "Resuming volume", "disk remove": "Remove volume…",
         "events": "All events", "events notify": "Add receiver…", "load": "Usage history",
         "image add": "Add image…", "image list": "Images", "image remove": "Remove the image",

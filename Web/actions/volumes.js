@@ -7,6 +7,7 @@ import { refusal } from '../state/session.js'
 /** @param {Cluster} cluster @param {Session | null | undefined} session @returns {Action[]} */
 export const backendActions = (cluster, session) => [
   { label: 'Add Ceph volume…', to: pageOf('add-ceph-volume'), reason: refusal(session, 'administrator') },
+  { label: 'Add NFS volume…', to: pageOf('add-nfs-volume'), reason: refusal(session, 'administrator') },
   {
     label: 'Add local volume…', to: pageOf('add-local-volume'),
     reason: refusal(session, 'administrator') ?? (cluster.nodes.size > 1 ? 'A local volume needs a cluster of one node.' : undefined),

@@ -9,6 +9,9 @@ import { byName } from '../words/numbers.js'
  */
 export const volumesOf = cluster => allVolumes(cluster).filter(({ disk }) => disk.volumeState !== 'unused')
 
+/** @param {Cluster} cluster */
+export const usesNFS = cluster => volumesOf(cluster).some(({ disk }) => disk.backend?.kind === 'nfs')
+
 /**
  * The volumes that the nodes can read but the cluster does not use, such as those of a lost cluster. A removed volume is not among them.
  * @param {Cluster} cluster

@@ -4,9 +4,10 @@ import { Heading, heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
+import { usesNFS } from '../state/disks.js'
 import { order } from '../state/orders.js'
 import { refusal } from '../state/session.js'
-import { useStore } from '../state/store.js'
+import { useCluster, useStore } from '../state/store.js'
 
 /** @type {Record<string, string>} */
 const levels = {
@@ -18,6 +19,7 @@ const levels = {
 /** How lost nodes are fenced, and in which order the ways are tried. */
 export function FencingOrder() {
   const mayNot = useStore(state => refusal(state.session, 'administrator'))
+  const cluster = useCluster()
   const [changes, setChanges] = useState(0)
   const { answer: report, problem } = /** @type {Answer<FencingReport>} */ (useAnswer(route('cluster', 'fencing'), changes))
   const prefer = async (/** @type {FencingLevel} */ level) => {
@@ -38,9 +40,11 @@ export function FencingOrder() {
         h('td.number', index > 0 && !mayNot && h('button.button.is-slim', { onClick: () => prefer(level) }, 'Move to top')))))),
     report && h('section',
       h('h2.subhead', 'Fence devices'),
+      usesNFS(cluster) && h('p', 'NFS has no reservations. VMs on NFS fail over automatically only from a node with a fence device or a watchdog.'),
       h('table.is-small',
-        heads({ Node: '', 'Fence agent': '' }),
-        h('tbody', report.nodes.map(({ name, agent }) => h('tr', { key: name },
+        heads({ Node: '', 'Fence agent': '', Watchdog: '' }),
+        h('tbody', report.nodes.map(({ name, agent, watchdogSeconds }) => h('tr', { key: name },
           h('th', { scope: 'row' }, h('a', { href: pageOf('nodes', name, 'fencing') }, name)),
-          h('td', agent ?? 'None')))))))
+          h('td', agent ?? 'None'),
+          h('td', watchdogSeconds ? `${watchdogSeconds} s` : 'None')))))))
 }

@@ -28,7 +28,7 @@ export function FirstSteps({ cluster: { status, nodes }, cluster }) {
 
 /** @typedef {{ title: string, note: string, word?: string, to?: string }} Step */
 const makeVolume = {
-  title: 'Create a volume', note: 'A volume stores VM disks on a LUN, on Ceph, or on the local storage of a single server.',
+  title: 'Create a volume', note: 'A volume stores VM disks on a LUN, on Ceph, on NFS, or on the local storage of a single server.',
   word: 'Create volume…', to: pageOf('add-volume'),
 }
 const createMachine = {

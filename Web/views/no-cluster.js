@@ -15,7 +15,7 @@ const choices = [
   },
   {
     title: 'New cluster', icon: 'cluster', label: 'Create cluster…', to: pageOf('create-cluster'),
-    note: 'Combine this host with other hosts that share a SAN or Ceph. VMs can migrate and fail over.',
+    note: 'Combine this host with other hosts that share a SAN, Ceph or an NFS server. VMs can migrate and fail over.',
   },
   {
     title: 'Join a cluster', icon: 'network', label: 'Join cluster…', to: pageOf('join-cluster'),

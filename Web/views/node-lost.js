@@ -32,11 +32,13 @@ export function Loss({ events, cluster }) {
     h(EventList, { events: since.filter(event => event.kind.startsWith('machine-')).slice(0, 20) }))
 }
 
-/** @param {{ name: string }} props */
-export const WhatToDo = ({ name }) => together(
+/** @param {{ name: string, awaitsPowerOff: boolean }} props awaitsPowerOff: whether VMs on NFS may be waiting for the node */
+export const WhatToDo = ({ name, awaitsPowerOff }) => together(
   h('h2.subhead', 'Recommended actions'),
   h('ol.steps-to-do',
     h('li', `Check the power and network connection of ${name}.`),
+    awaitsPowerOff && h('li', `VMs on NFS fail over only after ${name} was powered off or reset. `
+      + 'If it has no BMC and no watchdog, power it off yourself, and select "Confirm node is off".'),
     h('li', 'When the node is back online, it rejoins automatically and accepts VMs again.'),
     h('li', 'If the node will not return, evict it. This removes its vote and its certificate.')))
 

@@ -8,6 +8,7 @@ import { Spark } from '../parts/spark.js'
 import { eventsAbout, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { complaintsOf } from '../state/complaints.js'
+import { usesNFS } from '../state/disks.js'
 import { isOn, machinesByOwner, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { impactOf, problemsOfNode, protectionOf } from '../state/protection.js'
@@ -33,6 +34,7 @@ export function Node({ name }) {
   const is = nodeCondition(node, cluster)
   const isAway = member?.isPresent === false
   const machines = machinesByOwner(cluster).get(name) ?? []
+  const awaitsPowerOff = is.word === 'Failed' && machines.length > 0 && usesNFS(cluster)
   const problems = problemsOfNode(name, cluster)
   const drain = [...cluster.tasks.values()].find(task => task.kind === 'drain' && task.subject === name && !task.outcome)
   const events = cluster.events.filter(event => event.node === member?.id)
@@ -47,7 +49,7 @@ export function Node({ name }) {
         h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All events for ${name}`)),
         h(EventList, { events: events.slice(0, 8) })),
       h('section',
-        member?.state === 'isolated' ? h(Isolation, { name }) : isAway ? h(WhatToDo, { name }) : h(Load, { name, load: cluster.load.get(name) }),
+        member?.state === 'isolated' ? h(Isolation, { name }) : isAway ? h(WhatToDo, { name, awaitsPowerOff }) : h(Load, { name, load: cluster.load.get(name) }),
         node.facts && h(Versions, { facts: node.facts }))),
     node.facts && h(Devices, { name, facts: node.facts, mayAddVolume: cluster.nodes.size === 1 && !refusal(session, 'administrator') }))
 }

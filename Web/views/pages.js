@@ -4,7 +4,7 @@ import { current } from '../state/store.js'
 import { AddImage } from '../wizards/add-image.js'
 import { AddNode } from '../wizards/add-node.js'
 import { AddRepository } from '../wizards/add-repository.js'
-import { AddCephVolume, AddLocalVolume } from '../wizards/add-backend-volume.js'
+import { AddCephVolume, AddLocalVolume, AddNFSVolume } from '../wizards/add-backend-volume.js'
 import { ChangeVolume } from '../wizards/change-volume.js'
 import { AddVolume } from '../wizards/add-volume.js'
 import { Apply } from '../wizards/apply.js'
@@ -87,6 +87,7 @@ const guarded = {
   'add-node': ['administrator', 'add nodes'],
   'add-volume': ['administrator', 'create volumes'],
   'add-ceph-volume': ['administrator', 'create volumes'],
+  'add-nfs-volume': ['administrator', 'create volumes'],
   'add-local-volume': ['administrator', 'create volumes'],
   'add-share': ['administrator', 'mount shares'],
   'shares/edit': ['administrator', 'edit shares'],
@@ -248,6 +249,7 @@ export function pageAt([place = '', name, part], query) {
     case 'add-node': return h(AddNode)
     case 'add-volume': return h(AddVolume)
     case 'add-ceph-volume': return h(AddCephVolume)
+    case 'add-nfs-volume': return h(AddNFSVolume)
     case 'add-local-volume': return h(AddLocalVolume)
     case 'add-share': return h(ShareEditor, { key })
     case 'shares': return part === 'edit' ? h(ShareEditor, { key, name }) : h(Storage, {})

@@ -11,6 +11,9 @@ import { byName, bytes, listed } from '../words/numbers.js'
 /** @param {unknown} [again] a new value repeats the request @returns {Answer<ShareStatus[]>} */
 export const useShares = again => useAnswer(route('cluster', 'shares'), again)
 
+/** @param {string} share */
+export const addVolumePage = share => `${pageOf('add-nfs-volume')}?share=${encodeURIComponent(share)}`
+
 /**
  * The section of the Storage page.
  * @param {{ mayChange: boolean }} props
@@ -21,12 +24,13 @@ export function Shares({ mayChange }) {
   return h('section',
     h('h2.subhead', 'File shares', mayChange && h('a', { href: pageOf('add-share') }, 'Mount a share…')),
     problem ? h('p.quiet', problem) : !shares && h('p.quiet', 'Loading…'),
-    shares?.length === 0 && h('p.quiet', 'None. An NFS or SMB share can store backups or the witness.'),
+    shares?.length === 0 && h('p.quiet', 'None. An NFS or SMB share can store backups or the witness. An NFS share can also store volumes.'),
     shares?.map(({ share: { name, use }, source, directory, usedBy, nodes }) => h('div.share', { key: name },
-      h('p', h('b', name), ' ', h('bdi', source), `, for ${use === 'witness' ? 'a witness' : 'backups'}`),
+      h('p', h('b', name), ' ', h('bdi', source), `, for ${use === 'witness' ? 'a witness' : use}`),
       h('p.quiet', usedBy.length ? `Stores ${listed(usedBy)}.` : `Not in use. Directory: ${directory}`),
       h(Mounts, { nodes }),
       mayChange && h('p.row',
+        use === 'volumes' && h('a.button.is-slim', { href: addVolumePage(name), 'aria-label': `Add volume on ${name}` }, 'Add volume…'),
         h('a.button.is-slim', { href: pageOf('shares', name, 'edit'), 'aria-label': `Edit share ${name}` }, 'Edit…'),
         h('button.button.is-slim', {
           onClick: () => removeShare(name, () => setChanges(changes => changes + 1)), 'aria-label': `Remove share ${name}`,

@@ -56,7 +56,7 @@ export function Storage({ volume }) {
 
 /** @param {{ disk: SharedDiskStatus, nodes: NodeStatus[], canTake: boolean }} props canTake: whether it can be made a volume */
 const DiskRow = ({ disk, nodes, canTake }) => h('tr',
-  h('td.number', disk.backend ? { local: 'Local', ceph: 'Ceph' }[disk.backend.kind] : disk.lun),
+  h('td.number', disk.backend ? { local: 'Local', ceph: 'Ceph', nfs: 'NFS' }[disk.backend.kind] : disk.lun),
   h('th', { scope: 'row' }, carries(disk), h(UnreadableButtons, { disk })),
   h('td.number', disk.byteCount > 0 && bytes(disk.byteCount)),
   h('td.less.quiet', disk.id),
@@ -77,6 +77,7 @@ function Access({ node, disk }) {
     : h(Sign, { name: 'none', tone: 'bad', word: 'No access' })
 }
 
+const backendNames = { local: 'Local disk', ceph: 'Ceph image', nfs: 'NFS file' }
 const ruler = [0, .25, .5, .75, 1]
 
 /** @param {{ volume: import('../state/disks.js').Volume, nodes: NodeStatus[], fullAt?: string }} props fullAt: at this pace */
@@ -95,7 +96,7 @@ const VolumeSection = ({ volume: { label, disk, usedPart, largestFree }, nodes, 
   h('div.extents', gathered(pieces(disk), disk.byteCount).map(piece => h(Piece, { key: piece.byteOffset, piece }))),
   h('p.ruler', ruler.map(part => h('span', { key: part }, bytes(disk.byteCount * part)))),
   h('ul.access', nodes.map(node => h('li', { key: node.name }, h(Access, { node, disk }), ' ', node.name))),
-  disk.backend && h('p.quiet.after', `${disk.backend.kind === 'ceph' ? 'Ceph image' : 'Local disk'} ${disk.backend.location}`),
+  disk.backend && h('p.quiet.after', `${backendNames[disk.backend.kind]} ${disk.backend.location}`),
   h(VolumeButtons, { label, disk }),
   h(RoomOverTime, { disk }))
 

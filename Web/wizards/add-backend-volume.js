@@ -6,6 +6,8 @@ import { unusedDiskOptions } from '../state/devices.js'
 import { unusedVolumesOf } from '../state/disks.js'
 import { order } from '../state/orders.js'
 import { useCluster } from '../state/store.js'
+import { useShares } from '../views/shares.js'
+import { bytes, listed } from '../words/numbers.js'
 import { Close, Problem, Wizard, useStep } from './wizard.js'
 
 /** @typedef {{ monitors: string, user: string, key: string }} CephAccess */
@@ -37,7 +39,7 @@ export function AddLocalVolume() {
   return h(BackendWizard, {
     title: 'Add local volume', kind: 'local', source: { path: path.trim() }, isReady: isSingle && path.trim().startsWith('/'),
     text: isSingle ? 'Only this node can access a local volume. You must drain and remove it before you add a node.'
-      : 'A local volume needs a cluster of one node. Add a volume on Ceph or on a SAN instead.',
+      : 'A local volume needs a cluster of one node. Add a volume on a SAN, Ceph or NFS instead.',
     sizeHint: isDisk ? undefined : 'The size of a new volume. Leave it empty for a block device or an existing volume.',
     fields: together(
       h(ChoiceField, {
@@ -66,6 +68,40 @@ export function AddCephVolume() {
       h(TextField, { label: 'Pool', value: pool, set: setPool }),
       h(TextField, { label: 'Image', value: image, set: setImage })),
   })
+}
+
+/** Creates or attaches a volume in a file on an NFS share. */
+export function AddNFSVolume() {
+  const isSingle = useCluster().nodes.size <= 1
+  const [name, setName] = useState(useAddress().query.get('share') ?? '')
+  const [file, setFile] = useState('')
+  const { answer, problem } = useShares()
+  const shares = answer?.filter(({ share }) => share.use === 'volumes') ?? []
+  const chosen = shares.find(({ share }) => share.name === name) ?? shares.at(0)
+  /** @type {[string, string][]} */
+  const options = shares.map(({ share, source }) => [share.name, `${share.name} (${source})`])
+  return h(BackendWizard, {
+    title: 'Add NFS volume', kind: 'nfs', source: { share: chosen?.share.name, file: file.trim() || undefined }, isReady: Boolean(chosen),
+    text: 'The volume is one file on an NFS share. The export must be sync, or a crash of the server loses data.'
+      + (isSingle ? '' : ' Its VMs fail over automatically only from nodes that have a BMC or a watchdog.'),
+    sizeHint: 'The size of a new file. Leave it empty for an existing volume.',
+    fields: together(
+      h(ChoiceField, {
+        label: 'Share', value: chosen?.share.name ?? '', set: setName,
+        options: chosen ? options : [['', answer || problem ? 'None' : 'Loading…']],
+        hint: problem ?? (chosen ? shareHint(chosen) : answer && 'The cluster has no share for volumes. Mount one first.'),
+      }),
+      h('p.hint', h('a', { href: `${pageOf('add-share')}?use=volumes` }, 'Mount an NFS share…')),
+      h(TextField, { label: 'File', hint: 'Optional. The default is the volume name, followed by .img.', value: file, set: setFile })),
+  })
+}
+
+/** @param {ShareStatus} status */
+function shareHint({ nodes }) {
+  const unmounted = Object.keys(nodes).filter(node => nodes[node].state !== 'mounted').sort()
+  if (unmounted.length) return `This share is not available on ${listed(unmounted)}. The Storage page shows why.`
+  const freeBytes = Object.values(nodes).at(0)?.freeBytes
+  return freeBytes === undefined ? undefined : `${bytes(freeBytes)} free.`
 }
 
 /**

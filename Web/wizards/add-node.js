@@ -75,7 +75,7 @@ function Obstacle({ cluster, obstacle }) {
     h(Problem, { text: `You cannot add a node yet, because the volume ${local.label} is on a disk that only this host can access.` }),
     h('h3', 'Move to shared storage first'),
     h(Steps, { done: !hasShared ? 0 : local.disk.extents.length ? 1 : 2, steps: [
-      { title: 'Create a shared volume', note: 'Use a LUN of a SAN, or Ceph.', word: 'Create volume…', to: pageOf('add-volume') },
+      { title: 'Create a shared volume', note: 'Use a LUN of a SAN, Ceph, or an NFS share.', word: 'Create volume…', to: pageOf('add-volume') },
       { title: `Drain ${local.label}`, note: 'VMs keep running while their disks move.', word: 'Drain volume…', to: pageOf('storage', local.label, 'drain') },
       { title: `Remove ${local.label}`, note: 'Select Remove on the page of the volume.', word: 'Open volume', to: pageOf('storage', local.label) },
     ] }))

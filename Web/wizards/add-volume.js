@@ -31,6 +31,7 @@ export function AddVolume() {
         h('p', h('a.button.is-slim', { href: pageOf('connect-san') }, 'Connect to iSCSI SAN…')),
         h('p.row', 'Without a SAN:',
           h('a.button.is-slim', { href: pageOf('add-ceph-volume') }, 'Add Ceph volume…'),
+          h('a.button.is-slim', { href: pageOf('add-nfs-volume') }, 'Add NFS volume…'),
           cluster.nodes.size === 1 && h('a.button.is-slim', { href: pageOf('add-local-volume') }, 'Add local volume…')),
         !free.length && h('p.quiet', 'No shared disk is available. Map another LUN to the nodes on the storage array. It appears here automatically.'),
         free.map(option => h(Option, {

@@ -26,7 +26,7 @@ export const ConnectSAN = ({ node }) => h(Wizard, {
  * @returns {import('./wizard.js').Step}
  */
 export const sharedStorageStep = node => ({ title: 'Shared storage', show: () => together(
-  h('p', 'All nodes of a cluster need the same storage. For Fibre Channel or Ceph, select Next.'), h(SharedStorage, { node })) })
+  h('p', 'All nodes of a cluster need the same storage. For Fibre Channel, Ceph or NFS, select Next.'), h(SharedStorage, { node })) })
 
 /** @param {{ node: string }} props */
 function SharedStorage({ node }) {

@@ -7,8 +7,11 @@ import { route } from '../state/calls.js'
 import { order } from '../state/orders.js'
 import { serverFields, shareFormOf, shareNameProblem, shareRequestOf } from '../state/share-form.js'
 import { Missing } from '../views/missing.js'
-import { Mounts, useShares } from '../views/shares.js'
+import { Mounts, addVolumePage, useShares } from '../views/shares.js'
 import { Close, Problem, Wizard, useStep } from './wizard.js'
+
+/** @type {[FileShare['use'], string][]} */
+const uses = [['backups', 'Backups'], ['volumes', 'Volumes for VM disks'], ['witness', 'Witness']]
 
 /**
  * Adds a file share, or edits the one with the given name.
@@ -17,7 +20,7 @@ import { Close, Problem, Wizard, useStep } from './wizard.js'
 export function ShareEditor({ name }) {
   const { query } = useAddress()
   const { answer: shares, problem } = useShares()
-  if (!name) return h(ShareWizard, { initial: { use: query.get('use') === 'witness' ? 'witness' : 'backups' } })
+  if (!name) return h(ShareWizard, { initial: { use: uses.find(([use]) => use === query.get('use'))?.[0] } })
   if (!shares) {
     return h(Wizard, { title: name, cancel: pageOf('storage'), steps: [{ title: 'Share', isReady: false, show: () => h('p.quiet', linked(problem) ?? 'Loading…') }] })
   }
@@ -48,15 +51,15 @@ function ShareWizard({ initial }) {
   return h(Wizard, { title: initial.name ?? 'Mount a share', cancel: pageOf('storage'), steps: [
     { title: 'Share', word: savedName ? 'Save' : 'Mount share', next: save, isReady: Boolean(name && server && path && !nameProblem), show: () => together(
       h('p', savedName ? 'The nodes mount a changed share again, which can interrupt a running backup.'
-        : 'Every node mounts the share, also after a reboot. A share cannot store VM disks.'),
+        : 'Every node mounts the share, also after a reboot.'),
       h('div.fields',
         !savedName && field('name', 'Name', nameProblem, { autoFocus: true, 'aria-invalid': Boolean(nameProblem) }),
         h(ChoiceField, {
-          label: 'Use', value: form.use, options: [['backups', 'Backups'], ['witness', 'Witness']],
-          set: use => set({ use: /** @type {FileShare['use']} */ (use) }),
-          hint: form.use === 'witness' ? 'The server must not be a node or a VM of this cluster.' : undefined,
+          label: 'Use', value: form.use, options: uses,
+          set: use => set({ use: /** @type {FileShare['use']} */ (use), ...use === 'volumes' && { kind: 'nfs' } }),
+          hint: form.use === 'backups' ? undefined : 'The server must not be a node or a VM of this cluster.',
         }),
-        h(ChoiceField, {
+        form.use !== 'volumes' && h(ChoiceField, {
           label: 'Protocol', value: form.kind, options: [['nfs', 'NFS'], ['smb', 'SMB']],
           set: kind => set({ kind: /** @type {FileShare['kind']} */ (kind) }),
         }),
@@ -70,7 +73,9 @@ function ShareWizard({ initial }) {
           field('domain', 'Domain', 'Optional.'),
           field('password', 'Password', initial.user && 'Leave empty to keep it. Another server or user needs it again.',
             { type: 'password', autoComplete: 'new-password' }),
-        ] : field('path', 'Export path', 'For example, /volume1/backups. Export it to all nodes, read-write and with no_root_squash.')),
+        ] : field('path', 'Export path', form.use === 'volumes'
+          ? 'For example, /volume1/vms. Export it to all nodes with rw, sync and no_root_squash.'
+          : 'For example, /volume1/backups. Export it to all nodes, read-write and with no_root_squash.')),
       h(Problem, { text: problem })) },
     {
       title: 'Status', show: () => h(Result, { name: work ?? '' }),
@@ -90,6 +95,9 @@ function Result({ name }) {
     h('p', `Share ${name} was saved.`),
     h(Mounts, { nodes: status.nodes }),
     states.includes('failed') ? h('p.after', 'The nodes keep trying. To correct the settings, go back.')
-      : !states.includes('mounting') && status.usedBy.length === 0 && h('p.after', status.share.use === 'witness'
-        ? h('a', { href: pageOf('quorum') }, 'Configure the witness…') : h('a', { href: pageOf('create-backup-plan') }, 'Create backup plan…')))
+      : !states.includes('mounting') && status.usedBy.length === 0 && h('p.after', {
+        backups: h('a', { href: pageOf('create-backup-plan') }, 'Create backup plan…'),
+        volumes: h('a', { href: addVolumePage(name) }, 'Add NFS volume…'),
+        witness: h('a', { href: pageOf('quorum') }, 'Configure the witness…'),
+      }[status.share.use]))
 }

@@ -50,6 +50,7 @@ export const commandActions = [
 
   ['disk init', 'Create volume…', 'add-volume'],
   ['disk add ceph', 'Add Ceph volume…', 'add-ceph-volume'],
+  ['disk add nfs', 'Add NFS volume…', 'add-nfs-volume'],
   ['disk add', 'Add local volume…', 'add-local-volume'],
   ['disk grow *', 'Grow volume', 'storage/*/grow'],
   ['disk drain *', 'Drain volume', 'storage/*/drain'],
@@ -57,6 +58,7 @@ export const commandActions = [
   ['disk remove *', 'Remove volume…', 'storage/*'],
   ['disk set', 'Ceph settings', 'storage'],
   ['(?:disk|volume) list', 'Storage', 'storage', 'view'],
+  ['share add', 'Mount NFS or SMB share…', 'add-share'],
   ['share list', 'Storage', 'storage', 'view'],
   ['image add', 'Add image…', 'add-image'],
   ['image (?:list|remove)', 'Images', 'images', 'view'],

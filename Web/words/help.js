@@ -58,6 +58,7 @@ export const helpSections = {
   'storage/drain': 'volumes.md#drain-a-volume',
   'storage/ceph': 'ceph.md#change-the-key-or-monitors',
   'add-volume': 'first-cluster.md#4-create-a-volume',
+  'add-nfs-volume': 'nas.md#store-vms-on-nfs',
   'add-ceph-volume': 'ceph.md#add-a-volume',
   'add-local-volume': 'volumes.md#choose-a-local-disk',
   'add-share': 'nas.md#mount-a-share',

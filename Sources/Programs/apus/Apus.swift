@@ -7,8 +7,8 @@ struct Apus: AsyncParsableCommand {
         commandName: "apus",
         abstract: "Run virtual machines (VMs) on a single server or a high availability cluster.",
         discussion: """
-            A node is a host that belongs to the cluster. VM disks are stored on volumes: shared LUNs, Ceph RBD images, or the local \
-            storage of a single server. You can run a command on any node. The node forwards the request if necessary.
+            A node is a host that belongs to the cluster. VM disks are stored on volumes: shared LUNs, Ceph RBD images, files on NFS, \
+            or the local storage of a single server. You can run a command on any node. The node forwards the request if necessary.
 
             EXAMPLES
               apus init                            set up this host as a single server

@@ -64,7 +64,7 @@ struct InventoryCollector: Sendable {
 
     private func nfsFacts() async -> NFSFacts? {
         guard let state = await context.cluster?.engine.view?.state, let node = state.node(named: context.node) else { return nil }
-        let shares = (state.shares ?? [:]).values.map(\.share).filter { $0.use.rawValue == "volumes" }.sorted { $0.name < $1.name }
+        let shares = (state.shares ?? [:]).values.map(\.share).filter { $0.use == .volumes }.sorted { $0.name < $1.name }
         guard !shares.isEmpty else { return nil }
         return NFSFacts(shares: shares, hasFenceDevice: node.fenceDevice != nil, hasWatchdog: node.watchdogSeconds != nil)
     }

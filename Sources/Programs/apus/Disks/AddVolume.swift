@@ -5,15 +5,16 @@ import NodeClient
 
 struct AddVolume: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Create or attach a volume on a local disk or on Ceph.",
+        commandName: "add", abstract: "Create or attach a volume on a local disk, on Ceph or on NFS.",
         discussion: """
             Existing data is never overwritten. For a SAN LUN, use `apus disk init`.
 
             EXAMPLES
               apus disk add local /srv/data.img --size 200G --label data
               apus disk add ceph apus/ceph1 --size 2T --label ceph1
+              apus disk add nfs nas --size 2T --label nfs1
             """,
-        subcommands: [Local.self, Ceph.self])
+        subcommands: [Local.self, Ceph.self, NFS.self])
 
     struct Local: RemoteCommand {
         static let configuration = CommandConfiguration(
@@ -73,6 +74,46 @@ struct AddVolume: AsyncParsableCommand {
             let status = try await client.call(
                 Endpoints.addCephVolume, body: AddCephVolumeRequest(image: image, label: label, byteCount: size))
             try show(status) { AddVolume.text(status) }
+        }
+    }
+
+    struct NFS: RemoteCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "nfs", abstract: "Add a volume in a file on an NFS share.",
+            discussion: """
+                Every node must be up and have mounted the share. Without --size, the command attaches an existing file. \
+                VMs on NFS fail over automatically only from a node that has a BMC or a watchdog. See nas.md: Store VMs on NFS.
+
+                EXAMPLE
+                  apus share add nas nas.example.org:/volume1/vms --use volumes
+                  apus disk add nfs nas --size 2T --label nfs1
+                """)
+        @Argument(help: "The name of a share for volumes.", completion: Completions.shares, transform: Self.parseShare) var share: ShareName
+        @Option(help: "Create a file of this size, such as 2T.", transform: AddVolume.parseSize) var size: UInt64?
+        @Option(help: "Set the volume label.") var label: String
+        @Option(help: ArgumentHelp("Use this file in the share's directory apus-volumes. (default: LABEL.img)", valueName: "name"))
+        var file: String?
+        @OptionGroup var connection: ConnectionOptions
+
+        private static func parseShare(_ text: String) throws -> ShareName {
+            guard !text.contains("/") else {
+                throw ValidationError("Specify the name of a share. To add one, run: apus share add NAME SERVER:/PATH --use volumes")
+            }
+            return try ShareName.parse(text)
+        }
+
+        func run(asking client: NodeClient) async throws {
+            let request = AddNFSVolumeRequest(share: share, label: label, byteCount: size, file: file)
+            let nodes = try await client.call(Endpoints.fencing).nodes
+            let status = try await client.call(Endpoints.addNFSVolume, body: request)
+            try show(status) { AddVolume.text(status) + Self.fencingWarning(nodes) }
+        }
+
+        private static func fencingWarning(_ nodes: [FencingReport.Node]) -> String {
+            let unfenced = nodes.filter { $0.agent == nil && $0.watchdogSeconds == nil }.map(\.name.rawValue)
+            guard nodes.count > 1, !unfenced.isEmpty else { return "" }
+            return "\nWarning: VMs on NFS do not fail over automatically from nodes without a BMC or a watchdog: "
+                + "\(abbreviatedList(unfenced)). See quorum-and-fencing.md: Fencing on NFS."
         }
     }
 

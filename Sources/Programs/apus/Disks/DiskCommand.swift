@@ -8,7 +8,7 @@ struct VolumeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "volume", abstract: "Manage volumes. Same as `apus disk`.",
         discussion: """
-            A volume is a SAN LUN, Ceph image or local disk that Apus has formatted to store VM disks and images.
+            A volume is a SAN LUN, Ceph image, file on NFS or local disk that Apus has formatted to store VM disks and images.
 
             EXAMPLES
               apus volume list
@@ -21,7 +21,7 @@ struct VolumeCommand: AsyncParsableCommand {
 
 struct DiskCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "disk", abstract: "Manage volumes on SAN LUNs, Ceph images and local disks.",
+        commandName: "disk", abstract: "Manage volumes on SAN LUNs, Ceph images, NFS shares and local disks.",
         discussion: """
             EXAMPLES
               apus disk list

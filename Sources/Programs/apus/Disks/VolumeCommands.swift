@@ -7,15 +7,15 @@ struct GrowVolume: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "grow", abstract: "Extend a volume.",
         discussion: """
-            For a local file or a Ceph image, specify --size. Enlarge a LUN or block device yourself first. This command rescans the \
-            disk on all nodes, then extends the volume. VMs keep running.
+            For a local file, a file on NFS or a Ceph image, specify --size. Enlarge a LUN or block device yourself first. This command \
+            rescans the disk on all nodes, then extends the volume. VMs keep running.
 
             EXAMPLES
               apus disk grow csv1
               apus disk grow ceph1 --size 4T
             """)
     @Argument(help: "The label or disk ID of the volume.") var volume: String
-    @Option(help: "Enlarge the local file or Ceph image to this size.", transform: AddVolume.parseSize) var size: UInt64?
+    @Option(help: "Enlarge the file or Ceph image to this size.", transform: AddVolume.parseSize) var size: UInt64?
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {

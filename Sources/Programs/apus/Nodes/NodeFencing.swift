@@ -95,7 +95,7 @@ struct ClusterFencing: RemoteCommand {
 
             If a level cannot confirm that the node is fenced, Apus tries the next level. The node's registration is always removed as \
             well, so that the node cannot write to the volumes when it is powered on again. As a last resort, you can confirm manually \
-            that the node is off with `apus node confirm-off`.
+            that the node is off with `apus node confirm-off`. NFS has no reservations, so VMs on NFS wait for one of the other levels.
 
             EXAMPLES
               apus cluster fencing

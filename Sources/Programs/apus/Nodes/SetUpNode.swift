@@ -19,7 +19,7 @@ struct SetUpNode: AsyncParsableCommand {
             Run this command once on each host, as root. By default, Apus uses the host's name, its IP address, and the shared disks that \
             the kernel provides through Fibre Channel or open-iscsi. To connect to an iSCSI SAN, specify a portal and a \
             target. A new host then logs in with the kernel's initiator, which needs the package open-iscsi. A host that uses only Ceph \
-            needs no storage options. For a single server, use `apus init` instead.
+            or NFS needs no storage options. For a single server, use `apus init` instead.
 
             Apus uses its slower built-in initiator if that login fails, if the existing node.yaml uses the built-in initiator, or if \
             you specify --no-start or --file. Use --initiator-type to select an initiator yourself.

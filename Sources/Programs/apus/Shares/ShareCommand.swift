@@ -6,7 +6,7 @@ import NodeClient
 
 struct ShareCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "share", abstract: "Mount NFS and SMB shares for backups or a witness.",
+        commandName: "share", abstract: "Mount NFS and SMB shares for volumes, backups or a witness.",
         discussion: """
             Every node mounts each share below \(ShareName.mountRoot), also after a reboot.
 
@@ -73,10 +73,11 @@ struct AddShare: RemoteCommand {
               apus share add nas nas.example.org:/volume1/backups
               apus share add office //files.example.org/backups --user apus --password-file -
               apus share add quorum nas.example.org:/volume1/witness --use witness
+              apus share add vms nas.example.org:/volume1/vms --use volumes
             """)
     @Argument(help: "The name of the new share.", transform: ShareName.parse) var name: ShareName
     @Argument(help: ShareSource.help, transform: ShareSource.init) var source: ShareSource
-    @Option(help: "Specify what the share stores. A witness share is mounted without caching.") var use = FileShare.Use.backups
+    @Option(help: "Specify what the share stores. This selects its mount options. Volumes need NFS.") var use = FileShare.Use.backups
     @OptionGroup var login: ShareLoginOptions
     @OptionGroup var connection: ConnectionOptions
 

@@ -6,7 +6,7 @@ import Validation
 
 @Suite("Validation of NFS shares")
 struct NFSJudgeTests {
-    private let share = FileShare(name: ShareName(unchecked: "nas"), kind: .nfs, server: "nas.example.org", path: "/vms", use: .backups)
+    private let share = FileShare(name: ShareName(unchecked: "nas"), kind: .nfs, server: "nas.example.org", path: "/vms", use: .volumes)
     private let n1 = GoodDisks.n1
     private let n2 = GoodDisks.n2
     private static let healthy = NFSQuestion.Evidence(ownerID: 0, freeBytes: 1 << 40)
