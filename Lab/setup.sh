@@ -43,6 +43,7 @@ packages=(
   grub-pc-bin apt-utils                          # emulated hosts: their boot loader, and their source of packages
   tcpdump                                        # packet captures on emulated hosts
   ansible-core                                   # the tests of the Ansible collection
+  python3-yaml                                   # the OpenTofu provider
   jq                                             # the expectations in Tests/Manuals
   shellcheck flake8 mypy                         # make lint
 )

@@ -3,17 +3,20 @@
 import sys
 from pathlib import Path
 
+import yaml
+
 from .harness import LIBRARIES, SOURCE, LabTest, lab, manual_examples, run, wait_until
 
 
 class Manual(LabTest):
     @classmethod
     def install(cls) -> None:
-        """Installs the wheel in a virtual environment. pip finds its dependencies in the directory that `make test` has filled."""
+        """Installs the wheel in a virtual environment. pip finds its dependencies on this host, without an index."""
         wheel = run(SOURCE / "build.sh", cls.home / "dist").split()[-1]
         run(sys.executable, "-m", "venv", "--without-pip", cls.home / "venv")
         python = cls.home / "venv/bin/python"
-        Path(run(python, "-c", "import site; print(site.getsitepackages()[0])").strip(), "libraries.pth").write_text(LIBRARIES)
+        packages = Path(run(python, "-c", "import site; print(site.getsitepackages()[0])").strip())
+        (packages / "libraries.pth").write_text(f"{LIBRARIES}\n{Path(yaml.__file__).parent.parent}\n")
         run(sys.executable, "-m", "pip", "--python", python, "install", "--no-index", wheel, env=cls.environment)
         (cls.home / "bin").mkdir()
         (cls.home / "bin/terraform-provider-apus").symlink_to(cls.home / "venv/bin/terraform-provider-apus")
