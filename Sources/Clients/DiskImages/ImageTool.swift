@@ -169,11 +169,13 @@ enum ImageTool {
 
     /// Serves an image to a program for as long as `body` runs that.
     ///
-    /// - Parameter body: Gives the descriptor to the program.
+    /// - Parameters:
+    ///   - preamble: Bytes that the program receives before the NBD greeting.
+    ///   - body: Gives the descriptor to the program.
     /// - Throws: What went wrong with the image before anything that the program said of it.
     static func serving<Result: Sendable>(
-        _ image: any ImageBytes, silence: Duration = silence, progress: @escaping @Sendable (UInt64) -> Void = { _ in },
-        _ body: @escaping @Sendable (Int32) async throws -> Result
+        _ image: any ImageBytes, silence: Duration = silence, preamble: [UInt8] = [],
+        progress: @escaping @Sendable (UInt64) -> Void = { _ in }, _ body: @escaping @Sendable (Int32) async throws -> Result
     ) async throws -> Result {
         var ends: [Int32] = [0, 0]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
@@ -182,6 +184,8 @@ enum ImageTool {
         let theirs = ends[1]
         let stream = try await ByteStream.adopt(ends[0])
         let server = ImageServer(image)
+        // If this fails, the program finds the connection closed and reports it.
+        if !preamble.isEmpty { _ = await stream.send(preamble) }
         do {
             return try await race {
                 try await body(theirs)

@@ -15,9 +15,8 @@ extension ThinImage {
         _ body: nonisolated(nonsending) (any ImageBytes) async throws -> Value
     ) async throws -> Value {
         let path = "/tmp/apus-thin-\(UUID().uuidString).sock"
-        let listener = try withExtendedLifetime(ImageSocket.listen(at: path, for: geteuid())) { fcntl($0.number, F_DUPFD_CLOEXEC, 0) }
+        let listener = try ImageTool.listenerForExport(at: path)
         defer { unlink(path) }
-        guard listener >= 0 else { throw ImageProblem(path, "cannot be served: \(FileBytes.systemMessage()).") }
         let (space, client) = (GrowingBytes(room, grow: grow, spareBytes: spareBytes), NBDDisk())
         // This is not a child task, because a cancellation would kill qemu-nbd and leak clusters in the image. It is awaited below.
         let server = Task { await Result(of: { try await Self.export(space, writable: writable, snapshot: snapshot, listener: listener) }) }
@@ -79,18 +78,10 @@ extension ThinImage {
 
     /// Runs `qemu-nbd` for one client.
     private static func export(_ space: GrowingBytes, writable: Bool, snapshot: String?, listener: Int32) async throws {
-        // The confined process cannot create a socket, so it inherits the listener as descriptor 3. See sd_listen_fds(3).
-        let script = #"exec 3<&0 </dev/null; LISTEN_FDS=1 LISTEN_PID=$$ exec qemu-nbd "$@""#
         let selection: [String] = snapshot.map { ["--load-snapshot=snapshot.name=\($0)"] } ?? []
-        let mode = writable ? "--cache=writeback" : "--read-only"
-        let arguments = ["-c", script, "sh", mode] + selection + [ImageTool.name(.output, "qcow2")]
-        // The image may be idle for any length of time. The client has a timeout for each request.
-        try await ImageTool.serving(space, silence: .seconds(Int32.max)) { output in
-            let result = try await Confinement.process("sh", arguments)
-                .runBufferingErrors(input: .transferred(listener), output: .transferred(output))
-            guard result.isSuccess else {
-                throw ImageProblem("The thin disk", "cannot be accessed: \(ImageTool.Refusal(result.errors).words).")
-            }
+        let arguments = [writable ? "--cache=writeback" : "--read-only"] + selection + [ImageTool.name(.output, "qcow2")]
+        do { try await ImageTool.export(space, arguments, listener: listener) } catch let refusal as ImageTool.Refusal {
+            throw ImageProblem("The thin disk", "cannot be accessed: \(refusal.words).")
         }
     }
 }

@@ -1,0 +1,55 @@
+import Foundation
+import Processes
+
+/// The header of a LUKS1 container, which `cryptsetup` generates without device-mapper.
+public enum LUKSHeader {
+    /// The size of the header with its key slots. The payload follows it.
+    public static let byteCount: UInt64 = 2 << 20
+
+    /// The passphrases are random 256-bit values, so key stretching adds nothing. This is the minimum that `cryptsetup` accepts.
+    private static let iterations = ["--pbkdf-force-iterations", "1000"]
+
+    /// Durably writes a header with a new master key. This makes the previous payload of the container unreadable.
+    ///
+    /// - Parameter passphrases: The content of the key slots, in order. Each is one line of text without a line break.
+    public static func write(to container: any ImageBytes, passphrases: [String]) async throws {
+        precondition(
+            (1...8).contains(passphrases.count) && passphrases.allSatisfy { !$0.isEmpty && !$0.contains(where: \.isNewline) },
+            "LUKS needs one to eight passphrases of one line each")
+        guard container.byteCount > byteCount else {
+            throw EncryptionFailure("\(container.byteCount) bytes are too few for an encrypted container.")
+        }
+        // The file contains the master key only in encrypted form.
+        let path = "/tmp/apus-luks-\(UUID().uuidString)"
+        let file = FileDescriptorOwner(open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0o600))
+        defer { unlink(path) }
+        guard file.number >= 0, ftruncate(file.number, off_t(2 * byteCount)) == 0 else {
+            throw EncryptionFailure("Failed to create the LUKS header \(path): \(FileBytes.systemMessage()).")
+        }
+        let cipher = ["--type", "luks1", "--cipher", "aes-xts-plain64", "--key-size", "512", "--hash", "sha256"]
+        try await cryptsetup(["luksFormat"] + cipher + ["--align-payload", String(byteCount / 512), path], input: [passphrases[0]])
+        for other in passphrases.dropFirst() { try await cryptsetup(["luksAddKey", path], input: [passphrases[0], other]) }
+        try await container.copy(FileBytes(path: path, file, first: 0, byteCount: byteCount), isBlank: false)
+    }
+
+    /// Passes the passphrases on standard input, where other processes cannot read them.
+    private static func cryptsetup(_ arguments: [String], input passphrases: [String]) async throws {
+        let program = Program(
+            ["cryptsetup", "--batch-mode"] + iterations + arguments, timeout: .seconds(60), termination: .immediate,
+            environment: Program.systemEnvironment)
+        let result = try await program.run(input: passphrases.map { $0 + "\n" }.joined())
+        try Task.checkCancellation()
+        guard !result.isMissing else { throw EncryptionFailure("Encryption needs cryptsetup. Install the package cryptsetup-bin.") }
+        guard result.isSuccess else {
+            throw EncryptionFailure("cryptsetup \(arguments[0]) failed with exit code \(result.exitCode). \(result.text)")
+        }
+    }
+}
+
+/// Why an encrypted container cannot be created or accessed. The message contains no key.
+public struct EncryptionFailure: Error, Hashable, CustomStringConvertible {
+    /// The cause and the remedy.
+    public let description: String
+
+    init(_ description: String) { self.description = description }
+}
