@@ -19,8 +19,8 @@ public enum LUKSHeader {
         guard container.byteCount > byteCount else {
             throw EncryptionFailure("\(container.byteCount) bytes are too few for an encrypted container.")
         }
-        // The file contains the master key only in encrypted form.
-        let path = "/tmp/apus-luks-\(UUID().uuidString)"
+        // The file contains the master key only in encrypted form. It is in memory, because cryptsetup flushes it several times.
+        let path = "/dev/shm/apus-luks-\(UUID().uuidString)"
         let file = FileDescriptorOwner(open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0o600))
         defer { unlink(path) }
         guard file.number >= 0, ftruncate(file.number, off_t(2 * byteCount)) == 0 else {
@@ -30,6 +30,11 @@ public enum LUKSHeader {
         try await cryptsetup(["luksFormat"] + cipher + ["--align-payload", String(byteCount / 512), path], input: [passphrases[0]])
         for other in passphrases.dropFirst() { try await cryptsetup(["luksAddKey", path], input: [passphrases[0], other]) }
         try await container.copy(FileBytes(path: path, file, first: 0, byteCount: byteCount), isBlank: false)
+    }
+
+    /// Whether a container begins with the signature of a LUKS header.
+    public static func isPresent(in container: any ImageBytes) async throws -> Bool {
+        try await container.read(at: 0, count: container.blockByteCount).starts(with: Array("LUKS".utf8) + [0xba, 0xbe])
     }
 
     /// Passes the passphrases on standard input, where other processes cannot read them.

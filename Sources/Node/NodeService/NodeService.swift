@@ -86,7 +86,7 @@ public struct NodeService: Service {
                 configuration: configuration.san, node: node, authority: .configuration, dataPath: dataPath,
                 backends: try BackendPaths(node: node, runtime: runtime, context: context, host: host, logger: logger), logger: logger)
             registry = ReplicatedOwnership(node: node, context: context, storage: storage, logger: logger)
-            await storage.leases.attach(to: registry)
+            await storage.attach(to: registry)
             access = VolumeAccess(context: context, storage: storage, watchdog: watchdog, logger: logger)
         } else {
             storage = StorageAccess(configuration: configuration.san, node: node, authority: .records, dataPath: nil, logger: logger)

@@ -40,14 +40,17 @@ extension BackupService {
         // The restore can purge the deleted VM to get its space.
         let former = await protectionSettings(of: found, in: state)
         guard request.start == true else {
-            let created = try await machines.create(name, from: found, volume: request.volume, isLazy: false)
+            let created = try await machines.create(
+                name, from: found, volume: request.volume, isLazy: false, isEncrypted: request.isEncrypted == true)
             return try await toItsEnd { () async throws(APIError) in try await protect(created, from: found, former) }
         }
         if Job.current?.refuseCancellation(because: "The VM is starting. To discard it, power it off and delete it.") == false {
             throw translate(CancellationError(), while: "Restoring \(name)")
         }
         return try await toItsEnd { () async throws(APIError) in
-            _ = try await protect(machines.create(name, from: found, volume: request.volume, isLazy: true), from: found, former)
+            let created = try await machines.create(
+                name, from: found, volume: request.volume, isLazy: true, isEncrypted: request.isEncrypted == true)
+            _ = try await protect(created, from: found, former)
             return try await machines.startMachine(name)
         }
     }

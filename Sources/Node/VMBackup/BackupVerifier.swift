@@ -85,13 +85,14 @@ actor BackupVerifier: NodeComponent {
         guard available >= definition.memoryMiB else {
             throw error(.refused, "\(node) has \(available) MiB of memory free, and the backup needs \(definition.memoryMiB) MiB to start.")
         }
-        let spool = await spool(for: request.machine)
+        let space = await spoolSpace(for: request.machine, definition)
+        let spool = BlockSpool { try await space.allocate(upTo: $0) }
         var disks: [String: any ImageBytes] = [:]
         for (name, disk) in try await open.disks(of: definition) {
             disks[name] = ScratchDisk(over: disk, name: name, spool: spool)
         }
         if let variables = try await open.variables() {
-            let file = try await SpoolFile(in: configuration.directories.state, byteCount: UInt64(variables.count))
+            let file = try await space.file(byteCount: UInt64(variables.count))
             try await file.write(variables, at: 0)
             disks[VirtualMachine.firmwareVariablesName] = file
         }
@@ -107,13 +108,16 @@ actor BackupVerifier: NodeComponent {
     }
 
     /// Returns the storage for the guest's writes. It overflows to the volumes of the VM, or to any volume if the VM was deleted.
-    private func spool(for name: VMName) async -> BlockSpool {
+    private func spoolSpace(for name: VMName, _ definition: VMDefinition) async -> SpoolSpace {
         let state = await registry.state
         let volumes = state?.machines[name]?.machine.disks ?? state?.volumes.keys.sorted() ?? []
-        let space = SpoolSpace(
-            environment: environment, storage: storage, volumes: volumes,
+        // A backup can be older than the encryption of its VM, and a volume can require encryption.
+        let isEncrypted =
+            definition.isEncrypted == true || state?.machines[name]?.machine.encryption != nil
+            || volumes.contains { state?.disks[$0]?.requiresEncryption == true }
+        return SpoolSpace(
+            environment: environment, storage: storage, volumes: volumes, isEncrypted: isEncrypted,
             content: "the blocks that the guest writes during the verification")
-        return BlockSpool { try await space.allocate(upTo: $0) }
     }
 
     private func run(

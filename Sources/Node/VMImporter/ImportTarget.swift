@@ -93,7 +93,7 @@ struct ImportTarget: MachinePart {
                 return machine.room(of: disk.name) > allocated
             }
         }
-        return try await storage.bytes(of: machine.extents(of: disk.name))
+        return try await storage.content(of: machine.location(of: disk.name))
     }
 
     /// The VM with its current allocation. Fails if the import has lost its reservation.

@@ -43,11 +43,13 @@ extension MachineService {
     ///
     /// - Parameters:
     ///   - isLazy: Whether the VM can start before its disks are copied.
-    ///   - isStaging: Whether the VM only holds the disks for a ``DiskExchange``.
+    ///   - isEncrypted: Whether to encrypt the VM even if its original was not encrypted.
+    ///   - target: The VM for whose ``DiskExchange`` the new VM only holds the disks.
     package func create(
-        _ name: VMName, from backup: FoundBackup, volume: String?, isLazy: Bool, isStaging: Bool = false
+        _ name: VMName, from backup: FoundBackup, volume: String?, isLazy: Bool, isEncrypted: Bool = false,
+        stagingFor target: VirtualMachine? = nil
     ) async throws(APIError) -> VMStatus {
-        try await maker.create(name, from: backup, volume: volume, isLazy: isLazy, isStaging: isStaging)
+        try await maker.create(name, from: backup, volume: volume, isLazy: isLazy, isEncrypted: isEncrypted, stagingFor: target)
     }
 
     /// The VM for an operation between sites. The log may have assigned it to this node a moment ago.

@@ -171,6 +171,8 @@ public struct RestoreBackupRequest: Hashable, Described {
     /// If true, start the VM immediately, with thin disks that are filled while it runs. Otherwise, the disks are copied first and the VM
     /// stays stopped.
     public var start: Bool?
+    /// If true, encrypt the restored VM. A VM that is or was encrypted is always restored encrypted.
+    public var isEncrypted: Bool?
     public init(machine: VMName, at: Date? = nil, name: VMName? = nil, volume: String? = nil, start: Bool? = nil) {
         self.start = start
         self.machine = machine

@@ -6,12 +6,26 @@ import QEMU
 
 /// Writes the UEFI variables of a VM, and keeps their Secure Boot state consistent with the definition.
 extension StorageComponent {
+    /// Opens the UEFI variables of a VM, which are followed by its TPM state; nil if it has none.
+    package nonisolated func openFirmwareVariables(of machine: VirtualMachine) async throws -> (any ImageBytes)? {
+        guard machine.firmwareVariables != nil else { return nil }
+        return try await storage.content(of: machine.location(of: VirtualMachine.firmwareVariablesName))
+    }
+
+    /// Formats and zeroes the new space for the UEFI variables of a VM, and returns it; nil if it has none.
+    package nonisolated func createFirmwareVariables(of machine: VirtualMachine) async throws -> (any ImageBytes)? {
+        guard let bytes = try await openFirmwareVariables(of: machine) else { return nil }
+        try await storage.format(machine.location(of: VirtualMachine.firmwareVariablesName))
+        try await bytes.zero(at: 0, count: bytes.byteCount)
+        return bytes
+    }
+
     /// Writes the initial variables of a new VM.
-    package nonisolated func writeFirmwareVariables(to extent: Extent, of definition: VMDefinition) async throws {
+    package nonisolated func writeFirmwareVariables(to stored: any ImageBytes, of definition: VMDefinition) async throws {
         let template = try await DiskImage.open(
             UEFIFirmware(for: definition).variablesTemplatePath, unpackingIn: configuration.directories.state)
-        try await template.write(to: storage.bytes(of: [extent]))
-        if definition.hasSecureBoot { try await editVariables(in: extent) { try $0.trustKeysOf2023() } }
+        try await template.write(to: stored)
+        if definition.hasSecureBoot { try await editVariables(in: stored) { try $0.trustKeysOf2023() } }
     }
 
     /// The change to the variables of a VM that gets another definition; nil for none.
@@ -20,12 +34,12 @@ extension StorageComponent {
     }
 
     /// Applies a change to the variables of a VM without a QEMU process. Safe to repeat after an interruption.
-    package nonisolated func apply(_ change: SecureBootChange, toVariablesIn extent: Extent) async throws {
+    package nonisolated func apply(_ change: SecureBootChange, toVariablesIn stored: any ImageBytes) async throws {
         var template: FirmwareVariables?
         if change.enrollsDefaultKeys {
             template = try FirmwareVariables([UInt8](Data(contentsOf: URL(filePath: UEFIFirmware.trusted.variablesTemplatePath))))
         }
-        try await editVariables(in: extent) { variables in
+        try await editVariables(in: stored) { variables in
             var writes = try template.map { try variables.enrollKeys(from: $0) } ?? []
             if change.addsKeysOf2023 { writes += try variables.trustKeysOf2023() }
             return writes + (change.isEnabled.map { variables.setSecureBoot(enabled: $0) } ?? [])
@@ -34,9 +48,8 @@ extension StorageComponent {
 
     /// Makes each write of an edit durable before the next one. Nothing is written if the edit fails.
     private nonisolated func editVariables(
-        in extent: Extent, _ edit: (inout FirmwareVariables) throws -> [FirmwareVariables.Change]
+        in stored: any ImageBytes, _ edit: (inout FirmwareVariables) throws -> [FirmwareVariables.Change]
     ) async throws {
-        let stored = try await storage.bytes(of: [extent])
         var bytes = try await stored.read(at: 0, count: Int(UEFIFirmware().variablesByteCount))
         var variables = try FirmwareVariables(bytes)
         let block = stored.blockByteCount

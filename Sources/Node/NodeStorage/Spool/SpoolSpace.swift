@@ -24,17 +24,22 @@ package struct SpoolSpace: NodeComponent {
     package let environment: NodeEnvironment
     private let storage: StorageAccess
     private let volumes: [DiskID]
+    private let isEncrypted: Bool
     private let content: String
     private let remedy: String?
     private var directory: String { configuration.directories.state }
+    private var headerBytes: UInt64 { isEncrypted ? LUKSHeader.byteCount : 0 }
 
     /// - Parameters:
     ///   - volumes: The volumes to lease space on, with the preferred one first.
+    ///   - isEncrypted: Whether each segment is encrypted with a key that exists only in memory.
     ///   - content: What the spool stores, for the error message.
     ///   - remedy: What the user can do instead of freeing up space.
-    package init(environment: NodeEnvironment, storage: StorageAccess, volumes: [DiskID], content: String, remedy: String? = nil) {
+    package init(
+        environment: NodeEnvironment, storage: StorageAccess, volumes: [DiskID], isEncrypted: Bool, content: String, remedy: String? = nil
+    ) {
         (self.environment, self.storage, self.volumes) = (environment, storage, volumes)
-        (self.content, self.remedy) = (content, remedy)
+        (self.isEncrypted, self.content, self.remedy) = (isEncrypted, content, remedy)
     }
 
     /// The space that the system disk can provide now.
@@ -42,12 +47,13 @@ package struct SpoolSpace: NodeComponent {
 
     /// Returns a segment of at least one mebibyte.
     package func allocate(upTo byteCount: UInt64) async throws -> Segment {
-        if let segment = try await allocateLocally(upTo: byteCount) { return segment }
+        if let segment = try await allocateLocally(upTo: headerBytes + byteCount) { return segment }
         let canLease = await registry.state?.hasLevel(ClusterState.recoveryLevel) == true
         var failure: (any Error)?
         for volume in volumes where canLease {
             do {
-                if let bytes = try await storage.spoolSpace(upTo: byteCount, on: volume, in: registry) { return Segment(bytes) }
+                let bytes = try await storage.spoolSpace(upTo: headerBytes + byteCount, on: volume, in: registry)
+                if let bytes, bytes.byteCount > headerBytes { return Segment(try await prepared(in: bytes)) }
             } catch {
                 try Task.checkCancellation()
                 failure = failure ?? error
@@ -60,16 +66,26 @@ package struct SpoolSpace: NodeComponent {
     }
 
     private func allocateLocally(upTo byteCount: UInt64) async throws -> Segment? {
-        let size = Self.reservedBytes.withLock { reserved in
+        let size = Self.reservedBytes.withLock { reserved -> UInt64 in
             let size = min(byteCount, budget(besides: reserved))
+            guard size > headerBytes else { return 0 }
             reserved += size
             return size
         }
         guard size > 0 else { return nil }
-        do { return Segment(try await SpoolFile(in: directory, byteCount: size), reservedBytes: size) } catch {
+        do { return Segment(try await prepared(in: SpoolFile(in: directory, byteCount: size)), reservedBytes: size) } catch {
             Self.release(size)
             throw error
         }
+    }
+
+    /// Returns an unlinked file of an exact size on the system disk. It is meant for small data, and does not count toward the budget.
+    package func file(byteCount: UInt64) async throws -> any ImageBytes {
+        try await prepared(in: SpoolFile(in: directory, byteCount: headerBytes + byteCount))
+    }
+
+    private func prepared(in space: any ImageBytes) async throws -> any ImageBytes {
+        isEncrypted ? try await LUKSBytes.temporary(in: space) : space
     }
 
     private static func release(_ byteCount: UInt64) { reservedBytes.withLock { $0 -= byteCount } }

@@ -14,10 +14,15 @@ extension StorageAccess {
     ///   - disk: An attached, detached or new disk.
     ///   - machine: The VM with its current allocation.
     package func open(_ disk: VMDisk, of machine: VirtualMachine, through filter: DiskFilter = { $0 }) async throws -> GuestDisk {
-        try await open(disk, in: machine.extents(of: disk.name), through: filter)
+        try await open(disk, at: machine.location(of: disk.name), through: filter)
     }
 
-    /// Opens a disk in other extents, such as the destination of a move.
+    /// Opens a disk at another location, such as the destination of a move.
+    package func open(_ disk: VMDisk, at location: DiskLocation, through filter: DiskFilter = { $0 }) async throws -> GuestDisk {
+        GuestDisk(in: try await content(of: location, through: filter), isThin: disk.isThin == true, byteCount: disk.byteCount)
+    }
+
+    /// Opens an unencrypted disk in other extents.
     package func open(_ disk: VMDisk, in extents: [Extent], through filter: DiskFilter = { $0 }) async throws -> GuestDisk {
         GuestDisk(in: filter(try await bytes(of: extents)), isThin: disk.isThin == true, byteCount: disk.byteCount)
     }
@@ -27,10 +32,10 @@ extension StorageAccess {
         guard machine.storedDisk(disk)?.isThin == true else {
             throw APIError(.failed, "\(machine.name) has no thin disk \(disk). See: apus vm show \(machine.name)", node: name)
         }
-        return try await openImage(in: machine.extents(of: disk), through: filter)
+        return ThinImage(in: try await content(of: machine.location(of: disk), through: filter))
     }
 
-    /// Opens extents as an image, such as the metadata of a disk that is being converted.
+    /// Opens unencrypted extents as an image, such as the metadata of a disk that is being converted.
     package func openImage(in extents: [Extent], through filter: DiskFilter = { $0 }) async throws -> ThinImage {
         ThinImage(in: filter(try await bytes(of: extents)))
     }

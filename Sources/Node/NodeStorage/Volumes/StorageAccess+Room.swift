@@ -164,11 +164,6 @@ extension StorageAccess {
         }
     }
 
-    /// Makes an extent read as zeros.
-    package func clear(_ extent: Extent, progress: @Sendable (UInt64) -> Void) async throws {
-        try await bytes(of: [extent]).disk.zero(byteOffset: extent.byteOffset, count: extent.byteCount, progress: progress)
-    }
-
     /// A disk of a machine, or any other room, by its bytes.
     ///
     /// The space is not reused while the result or a copy of it exists, so do not keep it after the operation.

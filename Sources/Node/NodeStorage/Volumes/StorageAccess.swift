@@ -19,6 +19,8 @@ package actor StorageAccess {
     nonisolated let backends: BackendPaths?
     /// Protects the extents that this service has open.
     package nonisolated let leases: ExtentLeases
+    /// Provides the encryption keys; nil with a static node list.
+    private(set) var registry: (any MachineRegistry)?
     /// The images that this node is removing as the coordinator.
     var imageRemovals: Set<ImageName> = []
     /// The volumes on which this node is discarding freed space.
@@ -53,6 +55,12 @@ package actor StorageAccess {
             return try await ISCSISession.open(
                 Self.target(of: configuration, node: node), identity: ISCSISessionIdentity(stableFor: "apusd on \(node)"))
         }
+    }
+
+    /// Connects to the replicated configuration. Call it before any extent is opened.
+    package func attach(to registry: any MachineRegistry) async {
+        self.registry = registry
+        await leases.attach(to: registry)
     }
 
     // MARK: Sessions

@@ -20,7 +20,7 @@ struct BackupSnapshot: Sendable {
     /// - Parameter keepsAllBlocks: Ignores releases, so that every block can be read at any time.
     init(of local: LocalMachine, on vm: some MachinePart, keepsAllBlocks: Bool) {
         let space = SpoolSpace(
-            environment: vm.environment, storage: vm.storage, volumes: local.machine.disks,
+            environment: vm.environment, storage: vm.storage, volumes: local.machine.disks, isEncrypted: local.machine.encryption != nil,
             content: "the blocks that the guest has overwritten since the backup started", remedy: "back up when the guest writes less")
         let spool = BlockSpool { try await space.allocate(upTo: $0) }
         targets = local.machine.definition.disks.reduce(into: [:]) {

@@ -13,7 +13,16 @@ import VMRuntime
 /// Backs up a VM to files: its definition, and a raw image of each disk. Also tracks and cancels the backup job of a VM.
 enum FileBackup {
     static func backUp(_ vm: isolated some VMHandle, _ request: BackupRequest) async throws(APIError) -> MachineBackup {
-        try await backUp(vm, to: request.folder) { () async throws(APIError) in try await writeFiles(vm, to: request.folder) }
+        try checkEncryption(vm, request)
+        return try await backUp(vm, to: request.folder) { () async throws(APIError) in try await writeFiles(vm, request) }
+    }
+
+    private static func checkEncryption(_ vm: isolated some VMHandle, _ request: BackupRequest) throws(APIError) {
+        guard vm.stored.machine.encryption != nil, request.allowsPlaintext != true else { return }
+        throw vm.error(
+            .refused,
+            "\(vm.name) is encrypted, but a backup to files is not. Use a backup plan, which encrypts its repository, "
+                + "or confirm with: apus vm backup \(vm.name) DIRECTORY --plaintext")
     }
 
     /// Makes a backup, if there is none under way. It goes on when whoever asked for it is gone.
@@ -101,9 +110,11 @@ enum FileBackup {
             vm.name, "The backup of \(vm.name) to \(folder) failed because the node service on \(vm.node) stopped. \(rest)", .warning)
     }
 
-    private static func writeFiles(_ vm: isolated some VMHandle, to folder: String) async throws(APIError) -> MachineBackup {
-        let date = Date()
+    private static func writeFiles(_ vm: isolated some VMHandle, _ request: BackupRequest) async throws(APIError) -> MachineBackup {
+        let (date, folder) = (Date(), request.folder)
         let files = try await vm.withOperationLock(for: .backUp, copyingAs: .backup, while: "Backing up \(vm.name)") { progress in
+            // The VM may have been encrypted while the backup waited for the lock.
+            try checkEncryption(vm, request)
             let machine = vm.local?.machine ?? vm.stored.machine
             let files = BackupFiles(of: machine.definition, in: folder)
             do {

@@ -19,6 +19,8 @@ struct InPlaceRestore: Sendable {
     /// The definition in the backup, with the current name and UUID.
     private let definition: VMDefinition
     private let volume: String?
+    /// The VM when the restore began.
+    private let current: VirtualMachine
     private var name: VMName { definition.name }
     /// A template is restored completely and stays a template.
     private var starts: Bool { request.start == true && definition.isTemplate != true }
@@ -37,12 +39,19 @@ struct InPlaceRestore: Sendable {
         try DefinitionRules.check(definition)
         let disk = current.definition.disks.first.flatMap { current.extents[$0.name]?.disk } ?? current.ownershipSlot.disk
         volume = request.volume ?? (state.disks[disk]?.isDraining == true ? nil : state.volumes[disk])
+        self.current = current
         (self.service, self.request, self.backup, self.definition) = (service, request, backup, definition)
         guard state.machines[stagingName] == nil else {
             throw service.error(
                 .refused,
                 "The restore needs the name \(stagingName), which is in use. If another restore of \(name) is running, wait for it. "
                     + "Otherwise, rename or delete \(stagingName).")
+        }
+        if current.encryption == nil, let volume, state.volumesRequiringEncryption.contains(volume) {
+            throw service.error(
+                .refused,
+                "Volume \(volume) requires encryption, and \(name) is not encrypted. Choose another volume, or run: apus vm encrypt \(name)"
+            )
         }
         try await check()
     }
@@ -74,7 +83,7 @@ struct InPlaceRestore: Sendable {
     }
 
     func run() async throws -> VMStatus {
-        let staging = try await service.create(stagingName, from: backup, volume: volume, isLazy: starts, isStaging: true).machine
+        let staging = try await service.create(stagingName, from: backup, volume: volume, isLazy: starts, stagingFor: current).machine
         let isCanceled = Job.current?.refuseCancellation(because: "The disks are being replaced.") == false
         return try await toItsEnd { () async throws -> VMStatus in
             guard !isCanceled else {

@@ -84,8 +84,8 @@ enum RepositoryBackup {
             let add = { @Sendable [definition] (source: Source) async throws in
                 let date = Date()
                 var variables: [UInt8]?
-                if let extent = machine.firmwareVariables {
-                    variables = try await vm.storage.bytes(of: [extent]).read(at: 0, count: Int(extent.byteCount))
+                if let stored = try await vm.openFirmwareVariables(of: machine) {
+                    variables = try await stored.read(at: 0, count: Int(stored.byteCount))
                 }
                 let count = try await repository.add(
                     source.disks, after: last, changes: source.changes,

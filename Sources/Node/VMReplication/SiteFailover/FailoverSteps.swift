@@ -124,6 +124,7 @@ struct FailoverSteps: SitePart {
         let name = try step.copyName ?? VMName("\(original.name)-test")
         return try await replicas.withPoint(original.id, pointID) { point, disks in
             let copy = TestCopy.definition(of: try await replicas.definition(of: point.id, for: entry), named: name, id: UUID())
+                .matching(entry.machine.encryption)
             try DefinitionRules.check(copy)
             let stored = disks[VirtualMachine.firmwareVariablesName]
             let variables = try await stored?.read(at: 0, count: Int(stored?.byteCount ?? 0))

@@ -14,10 +14,11 @@ extension MachineMaker {
     ///
     /// - Parameters:
     ///   - isLazy: Its disks are thin, and get what the backup has while it runs.
-    ///   - isStaging: The VM only holds the disks for an in-place restore. It gets a new UUID and no tags.
+    ///   - target: The VM of an in-place restore. The new VM only holds the disks: it gets a new UUID, no tags, and the target's format.
     func create(
-        _ name: VMName, from found: FoundBackup, volume: String?, isLazy: Bool, isStaging: Bool = false
+        _ name: VMName, from found: FoundBackup, volume: String?, isLazy: Bool, isEncrypted: Bool, stagingFor target: VirtualMachine?
     ) async throws(APIError) -> VMStatus {
+        let isStaging = target != nil
         let others = await machineStatuses().map(\.machine)
         let stored = await registry.state?.knownMachines ?? []
         let id = isStaging ? UUID() : await restoredID(of: found, as: name, among: stored + others.map(\.definition))
@@ -30,6 +31,11 @@ extension MachineMaker {
                     if macConflict(of: definition, among: others) != nil { definition = known.copy(named: name, id: id) }
                     if !isStaging { try await self.checkOtherSites(for: &definition, original: known, starts: isLazy) }
                     if isStaging { definition.tags = nil }
+                    // A backup can be older than the encryption of its VM.
+                    if isEncrypted || stored.contains(where: { $0.id == known.id && $0.isEncrypted == true }) {
+                        definition.isEncrypted = true
+                    }
+                    if let target { definition = definition.matching(target.encryption) }
                     // A live restore needs a running guest.
                     definition.isTemplate = isLazy ? nil : known.isTemplate
                     let variables = try await open.variables()
@@ -42,7 +48,8 @@ extension MachineMaker {
                     self.recordEvent(name, "\(name) is being restored from backup \(found.kept.summary).", .information)
                     let disks = try await open.disks(of: definition).mapValues { DiskSource.backup($0, thinByteCount: $0.thinByteCount) }
                     let request = CreateMachineRequest(definition: definition, volume: volume)
-                    return try await self.execute(.backup(disks, variables: variables, origin: origin), request, progress)
+                    return try await self.execute(
+                        .backup(disks, variables: variables, origin: origin), request, progress, encryption: target?.encryption)
                 }
             } catch { throw self.translate(error, while: "Restoring \(name)") }
         }

@@ -92,11 +92,16 @@ package actor MachineMaker: MachinePart {
     }
 
     /// Completes the definition, allocates the VM and fills its disks. It runs in the job of ``begin(_:_:_:)``.
-    func execute(_ plan: CreationPlan, _ request: CreateMachineRequest, _ progress: DiskProgress) async throws(APIError) -> VMStatus {
+    ///
+    /// - Parameter encryption: The format of a staging VM. By default, the allocator chooses it.
+    func execute(
+        _ plan: CreationPlan, _ request: CreateMachineRequest, _ progress: DiskProgress, encryption: VMEncryption? = nil
+    ) async throws(APIError) -> VMStatus {
         let definition = try await definition(for: request.definition, plan)
         let thinRoom = try await thinAllocations(for: definition, plan.sources)
         var allocation = AllocationRequest(definition: definition, volume: request.volume, owner: node, thinRoom: thinRoom)
         allocation.requiresUniqueIPAddresses = request.requiresUniqueIPAddresses
+        allocation.encryption = encryption
         var machine = try await allocator.allocate(allocation)
         // The configuration has it in the step in which the machine becomes complete.
         machine.origin = plan.origin
@@ -120,6 +125,15 @@ package actor MachineMaker: MachinePart {
         definition = try MachineImages.fit(definition, to: plan.sources.mapValues(\.byteCount), on: node)
         definition.hotAdded = nil
         if definition.isTemplate == false { definition.isTemplate = nil }
+        if let original = plan.original, original.encryption != nil {
+            guard definition.isEncrypted != false else {
+                throw error(
+                    .invalid,
+                    "\(original.name) is encrypted, so its clones are encrypted too. Omit encrypted, and afterward run: "
+                        + "apus vm decrypt \(definition.name)")
+            }
+            definition.isEncrypted = true
+        }
         try await choosePCILayout(of: &definition, copying: plan.previousDefinition(of: requested))
         guard definition.hasSecureBoot, plan.variables == nil else { return definition }
         // A clone has the variables of its original.
@@ -224,6 +238,7 @@ package actor MachineMaker: MachinePart {
         let created = machine.definition.disks.filter { $0.isThin == true || sources[$0.name]?.overwritesDisk != true }
         let zeroedBytes = created.filter { $0.isThin != true }.reduce(0) { $0 + machine.room(of: $1.name) }
         progress.begin(total: sources.values.reduce(zeroedBytes) { $0 + $1.byteCount })
+        for disk in machine.definition.disks { try await storage.format(machine.location(of: disk.name)) }
         for var disk in created {
             // QEMU copies only between images of the same size. A larger clone grows at its first start.
             if let copied = plan.original?.definition.disks.first(where: { $0.name == disk.name }) { disk.byteCount = copied.byteCount }
@@ -232,31 +247,32 @@ package actor MachineMaker: MachinePart {
             }
             if disk.isThin != true { progress.endStep(of: machine.room(of: disk.name)) }
         }
-        if let variables = machine.firmwareVariables { try await storage.clear(variables) { _ in } }
+        let variables = try await createFirmwareVariables(of: machine)
         if case .clone(_, _, let controller) = plan, try await CloneSource.copyRunning(controller, to: machine, progress) { sources = [:] }
         for disk in machine.definition.disks {
             guard let source = sources[disk.name] else { continue }
             try await storage.open(disk, of: machine).fill(from: source) { progress.advance(to: UInt64($0 * Double(source.byteCount))) }
             progress.endStep(of: source.byteCount)
         }
-        if let variables = machine.firmwareVariables { try await fill(variables, of: machine.definition, from: plan) }
+        if let variables { try await fill(variables, of: machine.definition, from: plan) }
     }
 
-    private func fill(_ variables: Extent, of definition: VMDefinition, from plan: CreationPlan) async throws {
-        let bytes = try await storage.bytes(of: [variables])
-        if let theirs = plan.original?.firmwareVariables, plan.original?.definition.isTemplate == true {
+    private func fill(_ bytes: any ImageBytes, of definition: VMDefinition, from plan: CreationPlan) async throws {
+        var theirs: (any ImageBytes)?
+        if let original = plan.original { theirs = try await openFirmwareVariables(of: original) }
+        if let theirs, plan.original?.definition.isTemplate == true {
             // The TPM state follows the variables. It stays empty, so that each VM generates its own keys.
-            try await bytes.write(storage.bytes(of: [theirs]).read(at: 0, count: Int(MachineTPM.stateOffset)), at: 0)
-        } else if let theirs = plan.original?.firmwareVariables {
-            try await bytes.copy(storage.bytes(of: [theirs]), isBlank: true)
+            try await bytes.write(theirs.read(at: 0, count: Int(MachineTPM.stateOffset)), at: 0)
+        } else if let theirs {
+            try await bytes.copy(theirs, isBlank: true)
         } else if let kept = plan.variables {
             try await bytes.write(Array(kept.prefix(Int(bytes.byteCount))), at: 0)
         } else {
-            try await writeFirmwareVariables(to: variables, of: definition)
+            try await writeFirmwareVariables(to: bytes, of: definition)
         }
         try await bytes.synchronize()
         if let original = plan.original, let change = await secureBootChange(from: original.definition, to: definition) {
-            try await apply(change, toVariablesIn: variables)
+            try await apply(change, toVariablesIn: bytes)
         }
     }
 }

@@ -26,8 +26,9 @@ enum MemoryImages {
         let machine = try await allocate(vm, extent, byteCount: capacity)
         try vm.update { $0.machine = machine }
         try await vm.followDefinition()
+        try await vm.storage.format(machine.location(of: extent))
         await TPMTransfer.settleTPM(vm, local)
-        let target = try await vm.storage.bytes(of: machine.extents(of: extent))
+        let target = try await vm.storage.content(of: machine.location(of: extent))
         // A failed migration can leave a paused guest in a state from which QEMU sends nothing.
         if try await local.monitor.execute(.queryStatus).status == .postMigrate { try await GuestControl.continueGuest(vm, local) }
         do {
@@ -66,7 +67,7 @@ enum MemoryImages {
 
     /// Loads an image into a QEMU that waits for a migration, and verifies it. The guest remains stopped.
     static func load(_ vm: isolated some VMHandle, _ image: MemoryImage, into local: LocalMachine) async throws {
-        let source = try await vm.storage.bytes(of: local.machine.extents(of: image.extent))
+        let source = try await vm.storage.content(of: local.machine.location(of: image.extent))
         let isLoaded: Void? = try await transferring(vm, "Loading memory", of: image.byteCount) { progress in
             try await vm.yielding { () async throws in try await local.loadMemory(image, from: source, progress) }
         }

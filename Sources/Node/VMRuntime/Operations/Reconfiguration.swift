@@ -34,8 +34,9 @@ package enum Reconfiguration {
         if let basis = request.basis, basis != inLog.planned ?? current {
             throw vm.error(.refused, "\(name) was changed by another request. Review its settings and try again. See: apus vm show \(name)")
         }
+        if let obstacle = current.encryptionObstacle(toBecoming: request.definition) { throw vm.error(.invalid, obstacle) }
         var wanted = try await vm.choosingProcessor(
-            await vm.withKnownFilters(request.definition), current: inLog.planned ?? current)
+            await vm.withKnownFilters(request.definition.matching(inLog.machine.encryption)), current: inLog.planned ?? current)
         wanted.name = name
         wanted.resolvePCILayout(current: current, pending: inLog.planned)
         let earlier = [inLog.planned, current].compactMap { $0 }
@@ -183,21 +184,25 @@ package enum Reconfiguration {
         let larger = missing.isEmpty ? machine : try await vm.allocator.change(.extend(machine: machine.name, disks: missing)).machine
         guard let larger else { throw vm.error(.failed, "Failed to allocate space for \(machine.name).") }
         // Space from an interrupted change is zeroed too, because its content is unknown.
-        var unzeroed: [(bytes: StoredBytes, start: UInt64)] = []
+        var unzeroed: [(bytes: any ImageBytes, start: UInt64)] = []
         for disk in wanted.disks {
             let old = machine.storedDisk(disk.name)
             let start = old?.byteCount ?? 0
             guard disk.byteCount > start else { continue }
+            if old == nil { try await vm.storage.format(larger.location(of: disk.name)) }
             if disk.isThin != true {
-                unzeroed.append((try await vm.storage.bytes(of: larger.extents(of: disk.name)), start))
+                unzeroed.append((try await vm.storage.content(of: larger.location(of: disk.name)), start))
             } else if old == nil {
                 // An existing thin disk is resized when QEMU has opened it.
                 try await vm.storage.open(disk, of: larger).create(temporaryDirectory: vm.configuration.directories.state)
             }
         }
-        if needsVariables, let variables = larger.firmwareVariables {
-            let bytes = try await vm.storage.bytes(of: [variables])
-            try await bytes.zero(at: 0, count: bytes.byteCount)
+        // An interrupted change to UEFI can leave the variables of an encrypted VM without a header.
+        var createsVariables = needsVariables
+        if !needsVariables, wanted.firmware == .uefi, machine.definition.firmware != .uefi {
+            createsVariables = try await vm.storage.lacksHeader(larger.location(of: VirtualMachine.firmwareVariablesName))
+        }
+        if createsVariables, let variables = try await vm.createFirmwareVariables(of: larger) {
             try await vm.writeFirmwareVariables(to: variables, of: wanted)
         }
         guard !unzeroed.isEmpty else { return larger }
@@ -211,7 +216,7 @@ package enum Reconfiguration {
     }
 
     /// Zeroes the new space of thick disks, which can take hours. A running VM is reconciled meanwhile.
-    private static func zero(_ vm: isolated some VMHandle, _ ranges: [(bytes: StoredBytes, start: UInt64)]) async throws(APIError) {
+    private static func zero(_ vm: isolated some VMHandle, _ ranges: [(bytes: any ImageBytes, start: UInt64)]) async throws(APIError) {
         let progress = DiskProgress()
         progress.begin(total: ranges.reduce(0) { $0 + $1.bytes.byteCount - $1.start })
         let write = { @Sendable [point = vm.tools.departures.pausePoint] () async throws in
@@ -238,7 +243,8 @@ package enum Reconfiguration {
     }
 
     private static func adaptVariables(_ vm: isolated some VMHandle, to definition: VMDefinition, of machine: VirtualMachine) async throws {
-        guard let variables = machine.firmwareVariables, let change = await vm.secureBootChange(from: machine.definition, to: definition)
+        guard let change = await vm.secureBootChange(from: machine.definition, to: definition),
+            let variables = try await vm.openFirmwareVariables(of: machine)
         else { return }
         // A running QEMU caches the variables and would overwrite the new ones.
         if let process = vm.process { throw vm.error(.refused, vm.silence(of: process)) }
