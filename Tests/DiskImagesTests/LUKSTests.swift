@@ -91,6 +91,22 @@ import Testing
         #expect(Data(volume.disk.bytes).range(of: Data(marker[..<16])) == nil)
     }
 
+    @Test func aThinImageGrowsWithItsContainer() async throws {
+        let (small, large) = (try await formatted(), Volume(payloadBytes: 4 << 20))
+        func disk(in volume: Volume) -> GuestDisk {
+            GuestDisk(in: LUKSBytes(in: volume, passphrase: Self.passphrase), isThin: true, byteCount: 1 << 30)
+        }
+        let grow: ThinImage.Grow = { _ in
+            try await large.copy(small, isBlank: false)
+            return LUKSBytes(in: large, passphrase: Self.passphrase)
+        }
+        let data = [UInt8](repeating: 7, count: 2 << 20)
+        try await disk(in: small).create(temporaryDirectory: NSTemporaryDirectory())
+        try await disk(in: small).withWritableBytes(grow: grow) { try await $0.write(data, at: 900 << 20) }
+        let bytes = try await disk(in: large).withBytes { try await $0.read(at: 900 << 20, count: data.count) }
+        #expect(Data(bytes) == Data(data))
+    }
+
     @Test func rejectsAWrongKeyAndAMissingHeader() async throws {
         for volume in [try await formatted(), Volume(payloadBytes: 1 << 20)] {
             let before = volume.disk.bytes

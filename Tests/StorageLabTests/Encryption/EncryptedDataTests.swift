@@ -1,0 +1,182 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import NodeClient
+import Testing
+
+@testable import ClusterTesting
+
+/// Goal: everything that the node service writes for an encrypted VM reads back intact, and reaches no disk as plaintext.
+///
+/// Method: the disks contain a marker. A search of the SAN's backing file must miss it, until an unencrypted VM has the same data.
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."))
+struct EncryptedDataTests {
+    private let marker = "SECRET-MARKER"
+    private let key = AddEncryptionKeyRequest(key: Secret(String(repeating: "5e", count: 32)), isCurrent: true)
+
+    @Test("Stopped VMs are created, grown, cloned, imported, backed up and restored", .timeLimit(.minutes(10)))
+    func stoppedVMs() async throws {
+        try await ShellLab.with(csvGiB: 4) { shell in
+            try await shell.run(
+                """
+                yes \(marker) | head -c 12M >base.img; head -c 4M /dev/zero >zero.img
+                echo '{name: web, memory: 64 MiB, encrypted: true, firmware: uefi, tpm: true,
+                  disks: [{name: root}, {name: thin, thin: true}, {name: blank, size: 4 MiB}]}' >web.yaml
+                """)
+            let create = "apus vm create web.yaml --image root=$PWD/base.img --image thin=$PWD/base.img"
+            try await shell.refuse(create, with: "no encryption key")
+            _ = try await shell.client.call(Endpoints.addEncryptionKey, body: key)
+            try await shell.run(create)
+            var content = ["root": "base.img", "thin": "base.img", "blank": "zero.img"]
+            try await expectDisks(of: "web", content, shell)
+            try await shell.refuse("apus vm backup web $PWD/refused", with: "--plaintext")
+            try await shell.refuse("apus vm set web encrypted=no", with: "apus vm decrypt web")
+
+            try await shell.run("apus backup add nightly web --to nas --no-verify; apus vm backup web")
+            let original = content
+            try await shell.run("apus vm set web disk.root=16MiB disk.more=4MiB disk.sparse=4MiB,thin; cat base.img zero.img >grown.img")
+            content.merge(["root": "grown.img", "more": "zero.img", "sparse": "zero.img"]) { $1 }
+            try await expectDisks(of: "web", content, shell)
+
+            try await shell.run("apus vm clone web copy; apus vm set copy template=yes; apus vm clone copy deployed")
+            for name in ["copy", "deployed"] { try await expectDisks(of: name, content, shell) }
+            #expect(try await encryption(of: "copy", shell) != encryption(of: "web", shell))
+
+            try await shell.run("apus backup restore web --as restored --stopped", on: 1)
+            try await expectDisks(of: "restored", original, shell)
+            let before = try await encryption(of: "web", shell)
+            try await shell.run("apus backup restore web --in-place --yes --stopped")
+            try await expectDisks(of: "web", original, shell)
+            #expect(try await encryption(of: "web", shell) == before)
+
+            // The policy of the volume encrypts an import.
+            _ = try await shell.client.call(Endpoints.setVolumeEncryption, body: VolumeEncryptionRequest(volume: "csv1", isRequired: true))
+            try await shell.run("qemu-img convert -O vhdx base.img file.vhdx")
+            try await shell.run("apus vm import $PWD/file.vhdx --memory 64MiB --firmware bios --thin --yes")
+            let disk = try #require(await shell.client.machine(VMName("file")).machine.definition.disks.first)
+            try await expectDisks(of: "file", [disk.name: "base.img"], shell)
+            try await shell.run("apus vm snapshot create file first; apus vm set file firmware=uefi")
+            _ = try await shell.client.call(Endpoints.setVolumeEncryption, body: VolumeEncryptionRequest(volume: "csv1", isRequired: false))
+
+            // Every store of UEFI variables begins with a firmware volume header.
+            for text in [marker, "_FVH"] { #expect(try await !isOnVolume(text, shell), "\(text)") }
+            try await shell.run(
+                "echo '{name: plain, memory: 64 MiB, firmware: uefi, disks: [{name: root}]}' >plain.yaml; "
+                    + "apus vm create plain.yaml --image $PWD/base.img")
+            for text in [marker, "_FVH"] { #expect(try await isOnVolume(text, shell), "\(text)") }
+            try await expectNoHelpers(shell)
+        }
+    }
+
+    @Test("A running VM is saved, cloned, backed up and restored live", .timeLimit(.minutes(10)))
+    func runningVM() async throws {
+        try await ShellLab.with(csvGiB: 4) { shell in
+            _ = try await shell.client.call(Endpoints.addEncryptionKey, body: key)
+            // The guest writes to the first 8 MiB of its disks.
+            try await shell.run(
+                """
+                { head -c 8M /dev/zero; yes \(marker) | head -c 24M; } >base.img
+                cat >db.yaml <<END
+                name: db
+                memory: 32 MiB
+                encrypted: true
+                firmware: { kernel: \(try await StepGuest.kernel(in: shell.lab)) }
+                disks: [{ name: root }, { name: data, size: 8 MiB, thin: true }]
+                END
+                apus vm create db.yaml --image $PWD/base.img; apus vm start db --on n1
+                """)
+            let guest = StepGuest("db", in: shell.lab)
+            let first = try await guest.nextLine()
+            try await shell.run("apus vm save db; apus vm start db --on n1")
+            #expect(try await guest.nextLine().boot == first.boot)
+            try await shell.run("apus vm clone db copy")
+            try await expectMarkerData(in: "copy", shell)
+
+            // The backup waits while more blocks are overwritten than its buffer holds.
+            try await shell.run("apus backup add nightly db --to nas --no-verify")
+            let hold = try shell.lab.nodes[0].hold("backup-exported")
+            async let backup = shell.run("apus vm backup db")
+            try await shell.run("timeout 120 sh -c 'until grep -q reached /run/apus/hold/backup-exported; do sleep 0.1; done'")
+            try await overwriteMarkerData(shell)
+            let service = try #require(shell.lab.nodes[0].member.processes(named: "apusd").first)
+            let spools = try openFiles(of: service, containing: "/spool-").map { try Data(contentsOf: URL(filePath: $0)) }
+            #expect(spools.reduce(0) { $0 + $1.count } >= 16 << 20)
+            #expect(spools.allSatisfy { $0.starts(with: "LUKS".utf8) && $0.range(of: Data(marker.utf8)) == nil })
+            try hold.release()
+            _ = try await backup
+
+            try await shell.run("apus backup restore db --in-place --yes")
+            try await requireEventually(within: 120) { try await shell.client.machine(VMName("db")).machine.origin == nil }
+            #expect(try await guest.nextLine().step > first.step)
+            try await shell.run("apus vm stop db; apus vm start db; apus vm save db")
+            try await expectMarkerData(in: "db", shell)
+
+            // The guest pads its blocks with dots, in its memory and on its disks. Its code contains the other text.
+            for text in [marker, String(repeating: ".", count: 32), "a disk request failed"] {
+                #expect(try await !isOnVolume(text, shell), "\(text)")
+            }
+            try await shell.run(
+                "sed '/encrypted/d; s/^name: db/name: plain/' db.yaml >plain.yaml; apus vm create plain.yaml --image $PWD/base.img; "
+                    + "apus vm start plain --on n1")
+            try await StepGuest("plain", in: shell.lab).nextLine()
+            try await shell.run("apus vm save plain")
+            #expect(try await isOnVolume("a disk request failed", shell))
+            try await expectNoHelpers(shell)
+        }
+    }
+
+    private func encryption(of name: String, _ shell: ShellLab) async throws -> VMEncryption {
+        try #require(await shell.client.machine(VMName(name)).machine.encryption, "\(name) is not encrypted")
+    }
+
+    /// Writes the disks of an encrypted VM to `out/`.
+    private func export(_ name: String, _ shell: ShellLab) async throws {
+        _ = try await encryption(of: name, shell)
+        try await shell.run("rm -rf out")
+        var request = BackupRequest(folder: shell.folder + "/out")
+        request.allowsPlaintext = true
+        _ = try await shell.client.call(Endpoints.backUpMachine, VMName(name), body: request)
+    }
+
+    /// - Parameter files: The expected content, by disk name.
+    private func expectDisks(of name: String, _ files: [String: String], _ shell: ShellLab) async throws {
+        try await export(name, shell)
+        try await shell.run(files.map { "cmp \($0.value) out/\(name)-\($0.key).img" }.joined(separator: "; "))
+    }
+
+    private func expectMarkerData(in name: String, _ shell: ShellLab) async throws {
+        try await export(name, shell)
+        try await shell.run("cmp --ignore-initial=8M base.img out/\(name)-root.img")
+    }
+
+    private func isOnVolume(_ text: String, _ shell: ShellLab) async throws -> Bool {
+        let result = try await shell.lab.san.exec(["grep", "-qF", text, shell.lab.backingFile(lun: 2)], seconds: 240)
+        try #require(result.code <= 1, "\(result.errors)")
+        return result.isSuccess
+    }
+
+    /// Writes through the guest's device, at the second monitor of the VM.
+    private func overwriteMarkerData(_ shell: ShellLab) async throws {
+        let command = #"qemu-io -d /machine/peripheral/disk0/virtio-backend \"write 8M 24M\""#
+        let script = """
+            alarm 120;
+            my $monitor = IO::Socket::UNIX->new("/run/apus/machines/db/qmp-events.sock") or die "monitor: $!";
+            print $monitor '{"execute":"qmp_capabilities"}{"execute":"human-monitor-command","arguments":{"command-line":"\(command)"}}';
+            while (<$monitor>) { exit if /"return": "/ }
+            exit 1
+            """
+        try await shell.lab.nodes[0].check(["perl", "-MIO::Socket::UNIX", "-e", script])
+    }
+
+    private func openFiles(of process: Int32, containing text: String) throws -> [String] {
+        try FileManager.default.contentsOfDirectory(atPath: "/proc/\(process)/fd").map { "/proc/\(process)/fd/\($0)" }.filter {
+            // Other descriptors can close during the listing.
+            (try? FileManager.default.destinationOfSymbolicLink(atPath: $0))?.contains(text) == true
+        }
+    }
+
+    private func expectNoHelpers(_ shell: ShellLab) async throws {
+        try await expectEventually(within: 30) { shell.lab.nodes.allSatisfy { $0.member.processes(named: "qemu-nbd").isEmpty } }
+    }
+}
