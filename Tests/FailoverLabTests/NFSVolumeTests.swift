@@ -56,7 +56,7 @@ struct NFSVolumeTests {
             let addition = try await stage.shell.run("apus disk add nfs \(LabShare.name) --label stray --size 64M", on: 1, succeeds: false)
             #expect(addition.contains("not mounted"), "\(addition)")
             let migration = try await stage.shell.run("apus vm migrate \(guest.name) --to n2", succeeds: false)
-            #expect(migration.contains("not mounted"), "\(migration)")
+            #expect(migration.contains("n2 cannot access"), "\(migration)")
             #expect(try await stage.shell.run("find \(LabShare.name.mountPoint) -mindepth 1", on: 1).isEmpty)
             try await guest.awaitRecords(beyond: guest.lastRecord())
         }
@@ -105,7 +105,7 @@ struct NFSVolumeTests {
             apus backup add plan \(thick.name) --to \(repository.path)/backups --no-verify
             apus backup run plan
             apus backup restore \(thick.name) --as web3 --stopped
-            apus backup remove plan --yes
+            apus backup remove plan
             apus disk grow csv1 --size 3GiB
             """)
         #expect(try await shell.run("apus vm snapshot list \(thin.name)").contains("first"))
