@@ -107,7 +107,8 @@ $script:Kinds = @{
     }
     Volume = @{
         Noun = 'volume'; Cmdlet = 'Get-ApusVolume'; Parameters = 'Volume'
-        List = { Invoke-Route 'GET /v1/disks' | ConvertTo-Output Volume | Where-Object { $_.Name } }
+        # A removed volume, or one of another cluster, keeps its label on the disk.
+        List = { Invoke-Route 'GET /v1/disks' | ConvertTo-Output Volume | Where-Object { $_.Name -and $_.State -ne 'Unused' } }
     }
     Image = @{
         Noun = 'image'; Cmdlet = 'Get-ApusImage'; Parameters = 'Image'
