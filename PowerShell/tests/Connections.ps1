@@ -34,7 +34,7 @@ Test-Case 'Invalid arguments and credentials get a clear error' {
 }
 
 Test-Case 'Verbose output, errors and the connection contain no secret' {
-    $credential = [pscredential]::new('powershell', (Get-Content password | ConvertTo-SecureString -AsPlainText))
+    $script:credential = [pscredential]::new('powershell', (Get-Content password | ConvertTo-SecureString -AsPlainText))
     $text = & {
         $VerbosePreference = $DebugPreference = 'Continue'
         Connect-ApusCluster $login.Server -Fingerprint $login.Fingerprint -Credential $credential
@@ -66,6 +66,14 @@ Test-Case 'Get-ApusVM lists 1,000 VMs with one request' {
     $mock.Requests.Clear()
     Assert-Equal (Get-ApusVM -Cluster $large).Name (1..1000).ForEach({ "web$_" })
     Assert-Equal $mock.Requests 'GET /v1/machines'
+}
+
+Test-Case 'A cmdlet follows its task on another node' {
+    $task = Get-ApusTask | Select-Object -First 1
+    $mock.Replies["GET /v1/tasks/$($task.Id)"] = @{ task = @{ id = $task.Id } } | ConvertTo-Json
+    $both = Connect-ApusCluster $mock.Url, $login.Server -Fingerprint $mock.Fingerprint, $login.Fingerprint -Token $login.Token -NotDefault
+    Assert-Equal (Get-ApusTask $task.Id -Cluster $both | Wait-ApusTask).State Done
+    Assert-Equal $mock.Requests.ToArray()[-1] "GET /v1/tasks/$($task.Id)/wait"
     $mock.Listener.Stop()
 }
 

@@ -22,7 +22,7 @@ Test-Case 'New-ApusVM never changes an existing VM' {
 }
 
 Test-Case 'Set-ApusVM changes only the given settings, and text stays text' {
-    $notes = "`$(exit) 'a' `"b`" <c> \ $([char] 0xE4)$([char] 0x6F22)"
+    $script:notes = "`$(exit) 'a' `"b`" <c> \ $([char] 0xE4)$([char] 0x6F22)"
     Set-ApusVM web -Notes $notes -Priority High -PreferredOwner n1 -AntiAffinityClassName front
     $vm = Set-ApusVM web -Notes $notes -PreferredOwner @() -PassThru
     Assert-Equal ($vm.Notes, $vm.Tags[0], $vm.Priority, $vm.PreferredOwners.Count, $vm.AntiAffinityClassName) "$notes shop High 0 front"
@@ -142,11 +142,12 @@ Test-Case 'Templates' {
 Test-Case 'Tasks and events' {
     $null = Invoke-Lab limit 1Mbit
     $vm = Start-ApusVM web -PassThru
-    $null = Invoke-ApusApi /v1/machines/web/migration -Method Post -Body @{
+    $migration = Invoke-ApusApi /v1/machines/web/migration -Method Post -Body @{
         vm = 'web'; destination = (Get-ApusNode | Where-Object Name -ne $vm.Node).Name; kind = 'live'
         maxBlackoutMilliseconds = 300; autoConverge = $true; postCopy = $false
     }
-    $task = Get-ApusTask | Where-Object { $_.State -eq 'Running' -and $_.Subject -eq 'web' }
+    $task = Get-ApusTask | Where-Object Id -eq $migration.id
+    Assert-Equal ($task.State, $task.Subject) 'Running web'
     $task | Stop-ApusTask
     Assert-Failure '[a-z]+' '' { $task | Wait-ApusTask }
     Assert-Match (Get-ApusTask $task.Id).State '^Cancel'

@@ -6,7 +6,7 @@ Test-Case 'A VM is replicated' {
     $login = New-Login n1
     $null = Connect-ApusCluster @login
     $login = New-Login dr/n1
-    $dr = Connect-ApusCluster @login -NotDefault
+    $script:dr = Connect-ApusCluster @login -NotDefault
     $token = Invoke-Apus dr/n1 site token --quota 4G --network br0=br0 --volume csv1=csv1
     $null = Invoke-Apus n1 site add dr --address 10.71.1.1 --token $token
     Assert-Equal (Get-ApusSite).Name dr

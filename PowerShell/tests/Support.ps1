@@ -10,10 +10,10 @@ Import-Module Apus
 $moduleDirectory = (Get-Module Apus).ModuleBase
 if (-not $moduleDirectory.StartsWith($HOME)) { throw "The module was loaded from $moduleDirectory instead of the package." }
 
-# Runs a part of a test. Its variables remain set for the later parts.
+# Runs a part of a test. A failure ends the test, because the later parts depend on the state of the lab.
 function Test-Case([string] $Title, [scriptblock] $Case) {
     Write-Host "$(Get-Date -Format HH:mm:ss) $Title"
-    try { . $Case } catch {
+    try { & $Case } catch {
         Write-Host "FAILED: $_`n$($_.ScriptStackTrace)"
         exit 1
     }
