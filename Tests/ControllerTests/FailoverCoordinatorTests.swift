@@ -124,6 +124,42 @@ struct FailoverCoordinatorTests {
         #expect(await presence == .fenced)
     }
 
+    @Test("a VM on NFS waits for a power-off, a reset or a confirmation, and the other VMs do not", arguments: FencingLevel.allCases)
+    func nfs(level: FencingLevel) async throws {
+        let database = VMName(unchecked: "db")
+        try await log.addNFSVolume()
+        try await log.addMachine(database, on: n3, volume: nfsVolume)
+        if level == .watchdog { try await log.commit(.setWatchdog(node: n3.id, seconds: 30)) }
+        try await loseNode()
+        await failOver(rounds: 20)
+        #expect(await hosts.actions.prefix(2) == [.removeRegistration(of: n3.id, by: n1.name), .awaitLeaseEnd(.lost)])
+        #expect(await owner != n3.id)
+        #expect(await presence == .lost)
+        #expect(await log.state.machines[database]?.owner == n3.id)
+        #expect(await log.notes.count { $0.sentence.contains("NFS") } == (level == .watchdog ? 0 : 1))
+
+        // A heartbeat that resumes must not end the fence.
+        await hosts.set { $0.heartbeat = .running }
+        switch level {
+        case .reservations: try await log.commit(.confirmNodeOff(node: n3.id, reason: "It is off."))
+        case .agent: try await log.commit(.setFenceDevice(node: n3.id, device: FenceDevice(agent: "fence_ipmilan", options: [:])))
+        case .watchdog: clock.advance(by: .seconds(60))
+        }
+        await failOver()
+        #expect(await presence == .fenced)
+        #expect(await log.state.machines[database]?.owner != n3.id)
+    }
+
+    @Test("a running node without storage access keeps its VMs on NFS, and the others migrate")
+    func noRescueFromNFS() async throws {
+        try await log.addNFSVolume()
+        try await log.addMachine(VMName(unchecked: "db"), on: n3, volume: nfsVolume)
+        await hosts.set { $0.withoutStorage = [n3.name] }
+        await maintain(rounds: 3)
+        let migrated = await hosts.requests.map(\.vm)
+        #expect(migrated == [web])
+    }
+
     @Test("a VM that no node can run is reported once, and fails over when memory is free")
     func stranded() async throws {
         await hosts.set { $0.withoutMemory = [n1.name, n2.name] }

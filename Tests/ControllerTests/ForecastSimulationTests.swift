@@ -40,8 +40,10 @@ struct ForecastSimulationTests {
         }
     }
 
-    private func compare(seed: UInt64, defect: Defect? = nil) async throws -> (forecasts: [VMForecast], errors: [String]) {
-        var cluster = DegradedCluster(seed: seed)
+    private func compare(
+        seed: UInt64, defect: Defect? = nil, hasNFS: Bool = false
+    ) async throws -> (forecasts: [VMForecast], errors: [String]) {
+        var cluster = DegradedCluster(seed: seed, hasNFS: hasNFS)
         let ids = cluster.hosts.keys.sorted()
         let victim = ids[cluster.random.below(ids.count)]
         var (state, facts) = (cluster.state, [NodeID: NodeFacts]())
@@ -82,6 +84,18 @@ struct ForecastSimulationTests {
         let total = counts.values.reduce(0, +)
         #expect(VMForecast.Cause.allCases.filter { counts[$0] == nil } == [])
         #expect(counts[nil, default: 0] > total / 4 && counts[.unknown, default: 0] < total / 4, "\(counts)")
+    }
+
+    @Test("Every forecast also comes true with a volume on NFS")
+    func matchesWithNFS() async throws {
+        var (restarted, unfenced) = (0, 0)
+        for seed in Self.seeds.prefix(400) {
+            let result = try await compare(seed: seed, hasNFS: true)
+            #expect(result.errors == [], "seed \(seed)")
+            restarted += result.forecasts.count { $0.outcome == .restarts }
+            unfenced += result.forecasts.count { $0.cause == .fencing && $0.reason?.contains("NFS") == true }
+        }
+        #expect(restarted > 100 && unfenced > 50, "\(restarted) VMs restarted, and \(unfenced) lacked a fence")
     }
 
     @Test("The comparison detects a defect", arguments: Defect.allCases)

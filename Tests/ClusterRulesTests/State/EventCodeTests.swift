@@ -57,7 +57,7 @@ struct EventCodeTests {
             + QuarantineTests.events() + KeptProtectionTests.events() + FailoverCommitTests.events()
         events += try BackendRulesTests.events()
         events += try PendingStartTests.events() + AcknowledgmentTests.events()
-        events += try ShareTests.events()
+        events += try ShareTests.events() + NFSRulesTests.events()
         events += try DirectoryUserTests.events()
         // A cluster is created at level 1.
         #expect(

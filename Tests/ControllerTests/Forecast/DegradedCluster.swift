@@ -29,7 +29,8 @@ struct DegradedCluster {
     let hasReservations: Bool
     var random: SeededGenerator
 
-    init(seed: UInt64) {
+    /// - Parameter hasNFS: Whether the first volume is on NFS.
+    init(seed: UInt64, hasNFS: Bool = false) {
         random = SeededGenerator(seed: seed)
         hasReservations = !random.chance(200)
         let time = WallTime(milliseconds: 0)
@@ -39,6 +40,7 @@ struct DegradedCluster {
         for disk in Self.volumes {
             state.disks[disk] = ClusterDisk(id: disk, use: .clusterSharedVolume(id: UUID(), label: disk.description), addedAt: time)
         }
+        if hasNFS { state.backends = [Self.volumes[0]: .nfs(NFSFile(share: ShareName(unchecked: "nas"), name: "a.img"))] }
         if nodes.count.isMultiple(of: 2), !random.chance(100) {
             state.witness.witness = .disk(id: DiskID("naa.0001"))
             state.votes.witness = 1
@@ -120,9 +122,9 @@ struct DegradedCluster {
         guard !has(.olderVersion, id) else { return facts }
         if has(.bridgeDown, id) { facts.bridgeFaults = ["br0": BridgeFault(.down)] }
         var condition = NodeCondition()
-        condition.volumes = Self.volumes.map {
-            VolumeCondition(
-                disk: $0, label: $0.description, access: !host.reaches($0) ? .failed : hasReservations ? .registered : .unreserved)
+        condition.volumes = Self.volumes.map { disk in
+            let access: VolumeCondition.Access = hasReservations && state.backends?[disk] == nil ? .registered : .unreserved
+            return VolumeCondition(disk: disk, label: disk.description, access: host.reaches(disk) ? access : .failed)
         }
         if has(.readOnly, id) { condition.volumes[0].writeFault = NodeFault(.blocking, "cannot write", remedy: "") }
         if has(.missedOSD, id) { condition.volumes[1].osdFault = NodeFault(.degraded, "cannot reach osd.1", remedy: "") }

@@ -78,7 +78,9 @@ actor SimulatedFailover: LeaderLog, FailoverOnlyNodes, FencingDevices, StorageHe
     }
 
     func fence(_ order: FenceOrder, through node: NodeName) throws(APIError) -> String {
-        guard cluster.hasReservations, let id = cluster.state.node(named: node)?.id, reachesAllVolumes(id),
+        let disks = order.disks ?? DegradedCluster.volumes
+        guard cluster.hasReservations, let id = cluster.state.node(named: node)?.id, reaches(disks, from: id),
+            !disks.contains(where: cluster.state.nfsVolumes.contains),
             !cluster.has(.missedOSD, id)
         else {
             throw APIError(.failed, "PREEMPT failed.")
@@ -86,8 +88,8 @@ actor SimulatedFailover: LeaderLog, FailoverOnlyNodes, FencingDevices, StorageHe
         return "The registration was removed."
     }
 
-    private func reachesAllVolumes(_ node: NodeID) -> Bool {
-        DegradedCluster.volumes.allSatisfy { cluster.hosts[node]?.reaches($0) == true }
+    private func reaches(_ disks: [DiskID], from node: NodeID) -> Bool {
+        disks.allSatisfy { cluster.hosts[node]?.reaches($0) == true }
     }
 
     func reserveVolumes() throws -> [String: String] { throw unsupported }
@@ -95,7 +97,7 @@ actor SimulatedFailover: LeaderLog, FailoverOnlyNodes, FencingDevices, StorageHe
     // MARK: Devices
 
     func removeRegistration(_ order: FenceOrder) throws -> String {
-        guard DegradedCluster.volumes.allSatisfy({ isConnected(to: $0) }) else {
+        guard (order.disks ?? DegradedCluster.volumes).allSatisfy({ isConnected(to: $0) }) else {
             throw NoWayToVolumes("The leader cannot access a volume.")
         }
         return try fence(order, through: TestNode(leader.rawValue).name)
@@ -123,7 +125,7 @@ actor SimulatedFailover: LeaderLog, FailoverOnlyNodes, FencingDevices, StorageHe
     }
 
     func requestReset(of node: NodeID, loss: UInt64, in state: ClusterState) throws -> Bool {
-        guard reachesAllVolumes(leader), !cluster.has(.readOnly, leader) else {
+        guard reaches(DegradedCluster.volumes, from: leader), !cluster.has(.readOnly, leader) else {
             throw NoWayToVolumes("The leader cannot write to a volume.")
         }
         defer { isResetRequested = true }

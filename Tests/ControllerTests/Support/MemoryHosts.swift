@@ -58,7 +58,7 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
         NodeFacts.sample(
             node, qemuVersion: faults.qemuVersions[node] ?? "7", totalMiB: 8_192,
             freeMiB: faults.withoutMemory.contains(node) ? faults.remainingMiB : 4_096,
-            disks: faults.withoutStorage.contains(node) ? [] : [volume])
+            disks: faults.withoutStorage.contains(node) ? [] : [volume, nfsVolume])
     }
 
     func machines(on node: NodeName) async -> [VMStatus] {

@@ -8,6 +8,7 @@ import TestSupport
 
 let (n1, n2, n3) = (TestNode(1), TestNode(2), TestNode(3))
 let volume = DiskID("naa.0002")
+let nfsVolume = DiskID("naa.0003")
 let silentLogger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
 struct TestNode: Hashable, Sendable {
@@ -53,13 +54,21 @@ actor MemoryLog: LeaderLog {
     }
 
     /// Adds a running VM with 512 MiB of memory.
-    func addMachine(_ name: VMName, on owner: TestNode) throws {
+    func addMachine(_ name: VMName, on owner: TestNode, volume: DiskID = volume) throws {
         let number = state.machines.count + 1
         let definition = VMDefinition.sample(name, memoryMiB: 512, disks: [VMDisk(name: "root", byteCount: 1 << 30)])
         let machine = VirtualMachine(
             definition: definition, extents: ["root": Extent(disk: volume, byteOffset: UInt64(number) << 30, byteCount: 1 << 30)],
             firmwareVariables: nil, ownershipSlot: OwnershipSlot(disk: volume, index: number))
         try commit(.addMachine(machine: machine, owner: owner.id, epoch: 1), .startMachine(machine: name))
+    }
+
+    func addNFSVolume() throws {
+        let share = FileShare(name: ShareName(unchecked: "nas"), kind: .nfs, server: "nas", path: "/vms", use: .volumes)
+        try commit(
+            .raiseLevel(level: ClusterState.nfsLevel), .setShare(record: ShareRecord(share: share)),
+            .changeVolume(change: .addBackend(disk: nfsVolume, backend: .nfs(NFSFile(share: share.name, name: "nfs1.img")))),
+            .addDisk(disk: ClusterDisk(id: nfsVolume, use: .clusterSharedVolume(id: UUID(), label: "nfs1"), addedAt: clock.wallTime)))
     }
 
     func loseLeadership(after delay: Duration) { leadsUntil = clock.now + delay }

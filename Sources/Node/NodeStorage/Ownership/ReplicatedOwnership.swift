@@ -202,6 +202,7 @@ package struct ReplicatedOwnership: MachineRegistry {
     }
 
     package func commitSwitchover(of machine: VirtualMachine, to successor: OwnershipRecord) async -> OwnershipWrite {
+        if let obstacle = await storage.nfsObstacle(toMigrating: machine) { return .notWritten(obstacle) }
         guard await overlapsSwitchover else { return await handOver(machine, to: successor) }
         return await change(machine, to: successor.owner, epoch: successor.epoch, .migration)
     }

@@ -5,6 +5,7 @@ import Executors
 import Foundation
 import Logging
 import NodeContext
+import NodeStorage
 import VMRuntime
 
 /// Background work: replicas leave a drained node, and journals are maintained.
@@ -45,6 +46,10 @@ extension ReplicaStorage {
             let entry = try await disks.entry()
             guard entry.isStandby, await disks.vm.process == nil else {
                 throw error(.busy, "\(entry.name) is being moved between the sites. Try again after the move.")
+            }
+            // A write of a failed cycle can still be pending.
+            guard await storage.unsettledNFSVolumes(among: entry.machine.disks).isEmpty else {
+                throw error(.busy, "\(node) may still be writing to the replica \(entry.name). Check its connection to the NFS server.")
             }
             switch await registry.handOver(entry.machine, to: OwnershipRecord(vmID: id, owner: destination, epoch: entry.epoch + 1)) {
             case .written: try await disks.vm.forget()

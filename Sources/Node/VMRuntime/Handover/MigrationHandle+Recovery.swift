@@ -8,6 +8,7 @@ import Membership
 import MigrationRules
 import NodeClient
 import NodeContext
+import NodeStorage
 import QMP
 import VMMigration
 import VMProcess
@@ -104,6 +105,7 @@ extension MigrationHandle {
         // A migration that was told to have left the machine here is not finished after all: it only waited for quorum.
         let staysHere = stored.outgoing.flatMap { tools.departures.history.record($0) }?.owner == node
         if let destination = stored.destination, state?.phase == .received, !staysHere {
+            if let obstacle = await storage.nfsObstacle(toMigrating: stored.machine) { throw error(.busy, obstacle) }
             let successor = OwnershipRecord(vmID: record.vmID, owner: destination, epoch: record.epoch + 1)
             if case .written = await registry.handOver(stored.machine, to: successor) {
                 // The next look finds a record that names the destination.

@@ -6,6 +6,7 @@ import MigrationRules
 import NodeClient
 import NodeContext
 import NodeHost
+import NodeStorage
 import QEMU
 import VMProcess
 
@@ -95,6 +96,7 @@ package enum MigrationPreflight {
             let known = vm.peers.nodes.map(\.name.rawValue).joined(separator: ", ")
             throw vm.error(.notFound, "There is no node \(order.destination). Available nodes: \(known).")
         }
+        if let refusal = await vm.storage.nfsObstacle(toMigrating: vm.stored.machine) { return [refusal] }
         async let ours = vm.ownFacts()
         let theirs: NodeFacts
         let there: [VMStatus]

@@ -72,7 +72,7 @@ public struct LostNodeAssessment: Hashable, Sendable {
     public mutating func verdict(
         on node: ClusterNode, _ facts: Facts, in state: ClusterState, at now: Duration, wallTime: WallTime
     ) -> Verdict {
-        // Its heartbeat on NFS can still advance, but its guests have lost their lease.
+        // A heartbeat on NFS must not stop a fence that has begun: the guests may have lost their lease on another volume.
         if node.isPartlyFenced == true { return Verdict(isIsolated: nil, fence: .partlyFenced) }
         let minimum = node.isIsolated == true ? HeartbeatTiming.isolatedTimeout : .zero
         let hasStopped = facts.observations.contains { $0.map { $0.unchangedFor >= max($0.timeout(in: state), minimum) } ?? false }

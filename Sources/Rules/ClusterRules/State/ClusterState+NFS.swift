@@ -46,7 +46,7 @@ extension ClusterState {
         guard loss == node.lossIndex else { throw .fencedBefore(node.name) }
         guard node.isPartlyFenced != true else { return }
         nodes[id]?.isPartlyFenced = true
-        // Its guests have lost their lease, so none of them runs.
+        // The cluster has given the node up, even if its heartbeat on NFS still advances.
         nodes[id]?.isIsolated = nil
         recordEvent(.nodePartlyFenced, .warning, node: id, reason: reason, at: place)
     }
