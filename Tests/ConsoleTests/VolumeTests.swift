@@ -7,7 +7,7 @@ import LabTesting
 import NodeClient
 import Testing
 
-/// The dialogs for volumes. They need a lab with one node and Ceph.
+/// The dialogs for volumes. They need a lab with Ceph or a share.
 @Suite(.enabled(if: geteuid() == 0, "The lab needs root."))
 struct VolumeTests {
     @Test("A local volume is added, grown, drained to Ceph and removed", .timeLimit(.minutes(10)))
@@ -16,6 +16,48 @@ struct VolumeTests {
             try await add(stage, browser)
             try await change(stage, browser)
         }
+    }
+
+    @Test("A volume on NFS is added and grown, and the console explains the missing fence", .timeLimit(.minutes(10)))
+    func nfs() async throws {
+        try await ConsoleStage.withCluster(nodes: 2, storage: .nfs, volume: nil) { stage, browser in
+            try await addNFS(stage, browser)
+            try await browser.click(.link, "Grow data")
+            try await browser.write("96M", into: "New size")
+            try await browser.click(.button, "Grow")
+            try await browser.see("96 MiB used", within: .seconds(60))
+            try await browser.picture("nfs-storage")
+
+            _ = try await stage.idleMachines(1)
+            try await stage.open("")
+            try await browser.see("idle1 would not fail over", within: .seconds(90))
+            try await browser.see("watchdog")
+            try await browser.picture("nfs-protection")
+            try await stage.open("fencing")
+            try await browser.see("NFS has no reservations.")
+            try await browser.picture("nfs-fencing")
+        }
+    }
+
+    private func addNFS(_ stage: ConsoleStage, _ browser: Browser) async throws {
+        try await stage.visit("add-nfs-volume")
+        try await browser.see("The cluster has no share for volumes.")
+        try await browser.picture("nfs-no-share")
+        try await browser.click(.link, "Mount an NFS share…")
+        let fields: KeyValuePairs = ["Name": LabShare.name.rawValue, "Server": LabNetwork.sanAddress, "Export path": "/volumes"]
+        for (name, text) in fields { try await browser.write(text, into: name) }
+        try await browser.picture("nfs-share")
+        try await browser.click(.button, "Mount share")
+        try await browser.see("Share \(LabShare.name) was saved.", within: .seconds(60))
+        try await browser.see("Add NFS volume…", within: .seconds(60))
+        try await browser.click(.link, "Add NFS volume…")
+        try await browser.write("64M", into: "Size")
+        try await browser.write("data", into: "Volume name")
+        try await browser.picture("nfs-volume")
+        try await browser.click(.button, "Add volume")
+        try await browser.see("Volume data was added.", within: .seconds(60))
+        try await browser.click(.link, "Close")
+        try await browser.see("NFS file \(LabShare.name.mountPoint)/apus-volumes/data.img")
     }
 
     private func add(_ stage: ConsoleStage, _ browser: Browser) async throws {
