@@ -29,6 +29,7 @@ packages=(
   libjs-marked node-qrcode-generator node-react node-react-dom novnc node-xterm fonts-clear-sans      # the console in the browser
   qemu-system-x86 qemu-block-extra qemu-utils ovmf swtpm      # machines; block-extra has the iscsi and rbd drivers
   corosync                                       # membership
+  cryptsetup-bin                                 # the LUKS headers of encrypted VMs
   restic fuse3 rclone                            # backups of machines, and a server for them
   tgt iproute2 procps util-linux passwd socat                 # the lab's SAN, networks and namespaces
   fence-agents ipmitool openipmi                 # switching a node off at its management board, and a simulator of one

@@ -25,6 +25,7 @@ packages=(
   open-iscsi multipath-tools nvme-cli sg3-utils lsscsi nfs-common cifs-utils fence-agents ipmitool
   sudo less nano procps pciutils tzdata bash-completion python3 bzip2 xz-utils zstd
   corosync dmsetup fuse3 restic qemu-system-x86 qemu-utils qemu-block-extra ovmf swtpm swtpm-tools libiscsi7 libnbd0 libsqlite3-0
+  cryptsetup-bin
   fonts-clear-sans libjs-marked node-qrcode-generator node-react node-react-dom node-xterm novnc
 )
 
