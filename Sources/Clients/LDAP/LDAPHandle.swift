@@ -149,6 +149,7 @@ struct LDAPHandle: ~Copyable {
         let detail = (text(of: LDAP_OPT_DIAGNOSTIC_MESSAGE) ?? "").utf8.filter { (0x20..<0x7f).contains($0) }.prefix(200)
         let text = String(decoding: detail, as: UTF8.self)
         // GnuTLS has no text for a certificate that fails verification.
-        return text == "(unknown error code)" ? "the certificate is not trusted" : text.isEmpty ? name : "\(name): \(text)"
+        if text == "(unknown error code)" { return "the certificate is not trusted, or does not match the host name" }
+        return text.isEmpty ? name : "\(name): \(text)"
     }
 }
