@@ -173,7 +173,7 @@ if [ ${#missing[@]} != 0 ] || [ $lists = 0 ]; then
   fi
   # The tests run their own directory servers, so newly installed ones must not serve this host's networks.
   for server in slapd:slapd samba-ad-dc:{smbd,nmbd,winbind,samba-ad-dc}; do
-    [ -d /run/systemd/system ] && [[ " ${missing[*]} " == *" ${server%:*} "* ]] && [[ $enabled_before != *" ${server#*:} "* ]] || continue
+    [[ -d /run/systemd/system && " ${missing[*]} " == *" ${server%:*} "* && $enabled_before != *" ${server#*:} "* ]] || continue
     systemctl -q disable --now "${server#*:}" || die "cannot stop the newly installed service ${server#*:}"
   done
   # Debian looks for a management board at every boot, which fails where there is none.
