@@ -19,7 +19,7 @@ struct OpenTofuTests {
     @Test("a VM with any field can be imported without a change", .timeLimit(.minutes(15)))
     func fields() async throws { try await ShellLab.with { try await $0.testOpenTofu("fields") } }
 
-    @Test("one configuration manages 200 VMs", .timeLimit(.minutes(15)))
+    @Test("one configuration manages 100 VMs", .timeLimit(.minutes(15)))
     func scale() async throws { try await ShellLab.with { try await $0.testOpenTofu("scale") } }
 }
 

@@ -51,10 +51,12 @@ package enum Deletion {
         return true
     }
 
-    /// Purges the oldest deleted VM if the cluster cannot keep another one.
+    /// Purges the oldest deleted VMs if the cluster cannot keep another one.
+    ///
+    /// Concurrent deletions select the same VMs, so one that is already purged is no error. They can briefly exceed the limit.
     static func enforceLimit(_ vm: isolated some VMHandle) async throws {
         guard let deleted = await vm.registry.state?.deletedMachines, deleted.count >= deletedLimit else { return }
-        try await vm.allocator.change(.discard(machine: deleted[0].machine.definition.id))
+        for oldest in deleted.dropLast(deletedLimit - 1) { try await vm.allocator.purge(oldest.machine.definition.id) }
     }
 
     /// Deletes the VM and frees its space. Every step is idempotent, and the VM is marked incomplete until the last one.
