@@ -58,6 +58,7 @@ struct EventCodeTests {
         events += try BackendRulesTests.events()
         events += try PendingStartTests.events() + AcknowledgmentTests.events()
         events += try ShareTests.events() + NFSRulesTests.events()
+        events += try EncryptionRulesTests.events()
         events += try DirectoryUserTests.events()
         // A cluster is created at level 1.
         #expect(
