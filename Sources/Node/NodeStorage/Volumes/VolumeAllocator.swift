@@ -57,6 +57,10 @@ package struct VolumeAllocator: NodeComponent {
     package func allocate(_ request: AllocationRequest) async throws(APIError) -> VirtualMachine {
         try await requireQuorum(to: "write volume metadata")
         try await waitForWriteAccess { $0.volumeIDs(labeled: request.volume) }
+        // An older coordinator would ignore the setting, and allocate unencrypted disks.
+        if request.definition.isEncrypted == true, let obstacle = await registry.state?.obstacle(toForwarding: request.definition) {
+            throw error(.refused, obstacle)
+        }
         guard peers.isCoordinator else { return try await coordinator().call(Endpoints.allocate, body: request) }
         do { return try await toItsEnd { try await storage.allocate(request, in: registry) } } catch {
             throw translate(error, while: "Allocating space for \(request.definition.name)")

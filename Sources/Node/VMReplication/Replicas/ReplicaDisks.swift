@@ -39,7 +39,7 @@ struct ReplicaDisks: SitePart {
     func withStore<Value: Sendable>(_ body: @Sendable (RecoveryPointStore) async throws -> Value) async throws -> Value {
         if try await entry().uncommittedFailover != nil { return try await KeptPoints(disks: self).withStore(body) }
         let machine = try await entry().machine
-        let variables = machine.firmwareVariables.map { [VMDisk(name: VirtualMachine.firmwareVariablesName, byteCount: $0.byteCount)] }
+        let variables = machine.firmwareVariablesByteCount.map { [VMDisk(name: VirtualMachine.firmwareVariablesName, byteCount: $0)] }
         let journal = try await journal()
         return try await open(holdsPoint() ? machine.storedDisks + (variables ?? []) : [], besides: [:]) { disks in
             try await body(store(in: journal, disks: disks))
@@ -132,7 +132,7 @@ struct ReplicaDisks: SitePart {
     /// New extents can contain the journal of a deleted VM, so they count only after they were formatted.
     private func journal() async throws -> any ImageBytes {
         if try await entry().machine.hasJournal == true { return try await bytes(of: VirtualMachine.journalName) }
-        let journal = try await grow(VirtualMachine.journalName, to: Self.initialJournalByteCount)
+        let journal = try await create(VirtualMachine.journalName, byteCount: Self.initialJournalByteCount)
         try await RecoveryPointStore.format(journal)
         var machine = try await entry().machine
         machine.hasJournal = true
@@ -166,7 +166,7 @@ struct ReplicaDisks: SitePart {
     // MARK: Extents
 
     func bytes(of disk: String) async throws -> any ImageBytes {
-        guarded(try await storage.bytes(of: entry().machine.extents(of: disk)))
+        try await storage.content(of: entry().machine.location(of: disk), through: guarded)
     }
 
     func image(of disk: String) async throws -> ThinImage { try await storage.openImage(of: disk, in: entry().machine, through: guarded) }
@@ -177,6 +177,13 @@ struct ReplicaDisks: SitePart {
             _ = try await entry()
             try await fence.write(under: verified.epoch, write)
         }
+    }
+
+    /// Allocates a disk or the journal that has no data yet, and writes its LUKS header if the VM is encrypted. It is safe to repeat.
+    func create(_ disk: String, byteCount: UInt64) async throws -> any ImageBytes {
+        _ = try await grow(disk, to: byteCount)
+        try await storage.format(entry().machine.location(of: disk), through: guarded)
+        return try await bytes(of: disk)
     }
 
     /// Enlarges the extents of a disk or of the journal to a total size, and returns all of them.

@@ -52,8 +52,8 @@ enum ReplicaReply: Sendable, Codable {
     /// The replica accepts changes against this point. Without a point, the sender must compare hashes.
     ///
     /// From level 19 on, the receiver adds its protocol level, and the checkpoint of an interrupted cycle. Revision 1 adds the
-    /// requests `dataRanges` and `mark`.
-    case ready(base: UUID?, level: Int? = nil, checkpoint: CycleCheckpoint? = nil, revision: Int? = nil)
+    /// requests `dataRanges` and `mark`. `isEncrypted` is true if the replica is encrypted at rest.
+    case ready(base: UUID?, level: Int? = nil, checkpoint: CycleCheckpoint? = nil, revision: Int? = nil, isEncrypted: Bool? = nil)
     /// All other requested bytes before `end` are zero.
     case dataRanges(ranges: [Range<UInt64>], end: UInt64)
     /// A ``BlockPayload`` with the concatenated hashes.

@@ -82,7 +82,8 @@ final class ReplicaReceiver: SitePart {
         var hasCheckpoint = checkpoint != nil
         try await channel.send(
             ReplicaReply.ready(
-                base: hasShrunk ? nil : store.basePoint?.id, level: ClusterState.recoveryLevel, checkpoint: checkpoint, revision: 1))
+                base: hasShrunk ? nil : store.basePoint?.id, level: ClusterState.recoveryLevel, checkpoint: checkpoint, revision: 1,
+                isEncrypted: entry.machine.encryption != nil))
         var isInCycle = false
         while true {
             isWorking.withLock { $0 = false }

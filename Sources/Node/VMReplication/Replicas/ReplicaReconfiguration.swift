@@ -88,18 +88,24 @@ struct ReplicaReconfiguration: SitePart {
         for disk in wanted.disks {
             let old = machine.storedDisk(disk.name)?.byteCount ?? 0
             if disk.isThin == true, old == 0 || disk.byteCount < old {
-                _ = try await disks.grow(disk.name, to: ThinRoom.first(for: disk.byteCount))
+                let size = ThinRoom.first(for: disk.byteCount)
+                _ = try await old == 0 ? disks.create(disk.name, byteCount: size) : disks.grow(disk.name, to: size)
                 let new = try await storage.open(disk, of: disks.entry().machine, through: disks.guarded)
                 try await new.create(temporaryDirectory: configuration.directories.state)
             } else if disk.isThin == true, disk.byteCount > old {
                 // If the definition changed first, a full volume could prevent the opening of the disk for a failover.
                 try await disks.resizeImage(of: disk)
+            } else if old == 0 {
+                try await clear(disks.create(disk.name, byteCount: disk.byteCount), from: 0)
             } else if disk.byteCount > old {
                 try await clear(disks.grow(disk.name, to: disk.byteCount), from: old)
             }
         }
-        guard wanted.firmware == .uefi, machine.firmwareVariables == nil else { return }
-        try await clear(disks.grow(VirtualMachine.firmwareVariablesName, to: UEFIFirmware().variablesByteCount), from: 0)
+        guard wanted.firmware == .uefi else { return }
+        let variables = machine.location(of: VirtualMachine.firmwareVariablesName)
+        // An interruption can leave the variables of an encrypted VM without a header.
+        if !variables.extents.isEmpty, try await !storage.lacksHeader(variables) { return }
+        try await clear(disks.create(VirtualMachine.firmwareVariablesName, byteCount: UEFIFirmware().variablesByteCount), from: 0)
     }
 
     private func clear(_ bytes: any ImageBytes, from offset: UInt64) async throws {

@@ -85,9 +85,21 @@ struct ReplicaSetup: SitePart {
         }
     }
 
-    /// Checks that a new replica fits into the peer's quota. A thin disk counts with its initial allocation.
-    static func checkQuota(toCreate definition: VMDefinition, for site: UUID, in state: ClusterState) throws(ReplicaRejection) {
-        let size = definition.disks.reduce(0) { $0 + ($1.isThin == true ? ThinRoom.first(for: $1.byteCount) : $1.byteCount) }
+    /// Checks that this site can encrypt a new replica if necessary, and that the replica fits into the peer's quota.
+    ///
+    /// A thin disk counts with its initial allocation.
+    static func checkCreation(of definition: VMDefinition, for site: UUID, in state: ClusterState) throws {
+        var size = definition.disks.reduce(0) { $0 + ($1.isThin == true ? ThinRoom.first(for: $1.byteCount) : $1.byteCount) }
+        if definition.isEncrypted == true {
+            guard state.currentEncryptionKey != nil else {
+                throw APIError(
+                    .refused,
+                    "\(definition.name) is encrypted, but the other site has no encryption key. "
+                        + "Run there: apus encryption key create --output FILE")
+            }
+            // The journal and the UEFI variables have a header too.
+            size += UInt64(definition.disks.count + 2) * VMEncryption.headerByteCount
+        }
         _ = try ReplicaAdmission.allowance(minimum: size + ReplicaDisks.initialJournalByteCount + (1 << 20), for: site, in: state)
     }
 
@@ -123,7 +135,7 @@ struct ReplicaSetup: SitePart {
     private func create(with maker: MachineMaker, in state: ClusterState) async throws {
         let definition = try await definition(in: state, current: nil)
         let request = AllocationRequest(definition: definition, volume: try mapping(in: state).volume(for: offer.volume), owner: node)
-        try Self.checkQuota(toCreate: definition, for: site, in: state)
+        try Self.checkCreation(of: definition, for: site, in: state)
         try await purgeDeletedCopy(in: state)
         _ = try await maker.begin(definition.name, id) { (progress) async throws(APIError) in
             let machine = try await allocator.allocate(request)
@@ -143,8 +155,8 @@ struct ReplicaSetup: SitePart {
     private func purgeDeletedCopy(in state: ClusterState) async throws {
         guard let deleted = try ReplicaAdmission.replaceableCopy(of: id, from: site, in: state) else { return }
         if deleted.isDiscarded != true, deleted.isReplaceable != true, deleted.machine.hasJournal == true {
-            let journal = deleted.machine.extents(of: VirtualMachine.journalName)
-            let points = try await RecoveryPointStore.summary(of: storage.bytes(of: journal)).points
+            let journal = deleted.machine.location(of: VirtualMachine.journalName)
+            let points = try await RecoveryPointStore.summary(of: storage.content(of: journal)).points
             if points.contains(where: \.isPinned) { throw ReplicaAdmission.rejection(keeping: deleted, for: site) }
         }
         try await allocator.change(.discard(machine: id))

@@ -120,7 +120,7 @@ struct ReplicaStorage: SitePart {
     func journal(of entry: ClusterMachine) async throws -> JournalSummary? {
         if let open = await replicaTable[entry.machine.definition.id]?.openJournal(of: entry) { return open }
         guard entry.machine.hasJournal == true else { return nil }
-        return try await RecoveryPointStore.summary(of: storage.bytes(of: entry.machine.extents(of: VirtualMachine.journalName)))
+        return try await RecoveryPointStore.summary(of: storage.content(of: entry.machine.location(of: VirtualMachine.journalName)))
     }
 
     /// Runs `body` while no upload or reader uses the replica.

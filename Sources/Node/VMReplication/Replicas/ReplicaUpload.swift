@@ -34,6 +34,7 @@ final class ReplicaUpload: ComparedReplica {
         var basePoint: UUID?
         var level: Int?
         var revision = 0
+        var isReplicaEncrypted = false
         /// Why no more replies can be received.
         var failure: (any Error)?
         var checkpoint: CycleCheckpoint?
@@ -76,9 +77,10 @@ final class ReplicaUpload: ComparedReplica {
                 case .redirect(let next):
                     owner = next
                     return nil
-                case .ready(let base, let level, let checkpoint, let revision):
+                case .ready(let base, let level, let checkpoint, let revision, let isEncrypted):
                     upload.state.withLock {
                         ($0.basePoint, $0.level, $0.checkpoint, $0.revision) = (base, level, checkpoint, revision ?? 0)
+                        $0.isReplicaEncrypted = isEncrypted == true
                     }
                     if offer.isFirstCopy == true { try await upload.beginFirstCopy(of: offer.definition, environment) }
                     let value = try await upload.receivingReplies(during: body)
@@ -108,6 +110,8 @@ final class ReplicaUpload: ComparedReplica {
     var sentBytes: UInt64 { state.withLock { $0.sentBytes } }
     /// Whether the receiver stores checkpoints and marks application-consistent points.
     var isCurrentVersion: Bool { state.withLock { $0.level ?? 0 >= ClusterState.recoveryLevel } }
+    /// Whether the other site encrypts the replica at rest.
+    var isReplicaEncrypted: Bool { state.withLock { $0.isReplicaEncrypted } }
     /// The last checkpoint that the receiver has confirmed since ``basePoint``.
     var checkpoint: CycleCheckpoint? { state.withLock { $0.checkpoint } }
 

@@ -1,4 +1,5 @@
 import ClusterModel
+import DiskImages
 import Executors
 import Foundation
 import Logging
@@ -52,15 +53,20 @@ struct ReplicatedVM: Sendable {
 
     /// Reads the UEFI variables and the TPM state; nil if the VM has neither.
     func firmware() async throws -> [UInt8]? {
-        guard let extent = await controller.stored.machine.firmwareVariables else { return nil }
+        let location = await controller.stored.machine.location(of: VirtualMachine.firmwareVariablesName)
+        guard !location.extents.isEmpty else { return nil }
         // After a migration, the TPM state is in this file until it is written to the volume.
         if let folder = await controller.local?.process.folder, access(MachineTPM.arrivedState(in: folder), F_OK) == 0 {
             throw CycleInterruption.operation
         }
-        let content = try await controller.storage.bytes(of: [extent]).read(at: 0, count: Int(extent.byteCount))
-        // A disk move may have freed the extent during the read.
-        guard await controller.stored.machine.firmwareVariables == extent else { throw CycleInterruption.operation }
-        return content
+        let content = await Result { () async throws in
+            try await controller.storage.content(of: location).read(at: 0, count: Int(location.payloadByteCount))
+        }
+        // A disk move may have freed or erased the extent during the read.
+        guard await controller.stored.machine.location(of: VirtualMachine.firmwareVariablesName) == location else {
+            throw CycleInterruption.operation
+        }
+        return try content.get()
     }
 
     /// Removes the bitmaps. After a failure, they remain until QEMU exits.

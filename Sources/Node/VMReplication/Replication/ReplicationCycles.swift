@@ -56,7 +56,8 @@ struct ReplicationCycles: Sendable {
             throw APIError(.refused, "\(entry.name) is being restored from a backup. Replication starts when the restore is complete.")
         }
         return try await ReplicaUpload.with(vm.controller.environment, entry: entry, node: node) { upload in
-            try await body(Self(vm: vm, machine: entry.machine, upload: upload, meter: meter))
+            meter.setReplicaUnencrypted(entry.machine.encryption != nil && !upload.isReplicaEncrypted)
+            return try await body(Self(vm: vm, machine: entry.machine, upload: upload, meter: meter))
         }
     }
 

@@ -96,7 +96,7 @@ struct SiteMoveService: SitePart, OwnerRouting {
             if replica == nil {
                 _ = try ReplicaAdmission.replaceableCopy(of: remote.id, from: site.id, in: state)
                 _ = try mapping.volume(for: volume)
-                try ReplicaSetup.checkQuota(toCreate: definition, for: site.id, in: state)
+                try ReplicaSetup.checkCreation(of: definition, for: site.id, in: state)
             }
         } catch { throw self.error(.refused, "\(error)") }
         let owners = replica?.policy?.possibleOwners ?? []

@@ -1,0 +1,115 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import NodeClient
+import Testing
+
+@testable import ClusterTesting
+
+/// Goal: each site encrypts its copy of a VM with its own key, and a failover needs nothing from the other site.
+///
+/// Method: the guest writes a marker to its disks. A search of each SAN's backing file must miss it, unless a copy is unencrypted.
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .timeLimit(.minutes(20)))
+struct SiteEncryptionTests {
+    @Test("An encrypted VM is replicated, gets a disk, fails over to an old point and moves back")
+    func encryptedReplica() async throws {
+        try await TwoSites.run { sites in
+            let (hq, dr) = (sites.hq, sites.dr)
+            let first = try await addKey("1a", at: hq)
+            // An unencrypted thick disk of this size would be converted in place by the failover.
+            let guest = try await sites.guest(1, type: .linux) { definition in
+                definition.isEncrypted = true
+                definition.disks.append(VMDisk(name: "extra", byteCount: 264 << 20))
+            }
+            try await write("old", in: guest, at: hq)
+            try await hq.apus("replica add web1 --to dr --every 1h")
+            try await hq.refuse("replica sync web1", with: "the other site has no encryption key")
+            let second = try await addKey("2b", at: dr)
+            try await hq.apus("replica sync web1")
+            let old = try #require(await guest.points(at: dr).last).id
+
+            try await write("new", in: guest, at: hq)
+            try await hq.apus("vm set web1 disk.more=4MiB disk.sparse=4MiB,thin disk.root=20MiB")
+            let written = try await guest.waitForWrites(at: hq)
+            try await hq.apus("replica sync web1")
+            #expect(try await hq.status(of: guest.name)?.machine.encryption?.key == first)
+            #expect(try await dr.status(of: guest.name)?.machine.encryption?.key == second)
+            try await hq.powerOff()
+
+            try await dr.apus("replica failover web1 --point \(old) --yes")
+            try await expect("old", in: guest, at: dr)
+            #expect(try await dr.status(of: guest.name)?.machine.definition.disks.map(\.isThin).prefix(3) == [nil, true, nil])
+            try await dr.apus("replica failover web1 --point \(try #require(await guest.points(at: dr).last).id) --yes")
+            try await expect("new", in: guest, at: dr)
+            #expect(try await guest.waitForWrites(at: dr) >= written)
+            try await guest.run("[ $(cat /dev/vdd /dev/vde | tr -d '\\0' | wc -c) = 0 ] && [ -b /dev/vde ]", at: dr)
+
+            try await hq.powerOn()
+            try await requireEventually(within: 60) { try await hq.status(of: guest.name)?.replication?.role == .superseded }
+            try await hq.apus("replica failback web1")
+            try await write("end", in: guest, at: dr)
+            try await dr.apus("vm migrate web1 --to hq/")
+            try await expect("end", in: guest, at: hq)
+            for site in sites.all { #expect(try await !hasMarker(site), "\(site.name)") }
+        }
+    }
+
+    @Test("The replica of a VM that is encrypted later causes a warning until it is encrypted too")
+    func lateEncryption() async throws {
+        try await TwoSites.run { sites in
+            let (hq, dr) = (sites.hq, sites.dr)
+            let guest = try await sites.guest(1, type: .linux, firmware: .uefi) {
+                $0.disks.append(VMDisk(name: "extra", byteCount: 16 << 20))
+            }
+            try await write("old", to: "b c", in: guest, at: hq)
+            try await guest.replicate(every: "1h")
+            let old = try #require(await guest.points(at: dr).last).id
+            for (site, digits) in [(hq, "1a"), (dr, "2b")] {
+                #expect(try await hasMarker(site), "\(site.name)")
+                try await addKey(digits, at: site)
+            }
+
+            _ = try await hq.client().call(Endpoints.encryptVM, guest.name, body: EncryptVMRequest(isEncrypted: true))
+            try await write("new", to: "b c", in: guest, at: hq)
+            try await hq.apus("replica sync web1")
+            try await requireEventually(within: 90, every: 1_000) { try await warnsAboutReplica(hq) }
+            _ = try await dr.client().call(Endpoints.encryptVM, guest.name, body: EncryptVMRequest(isEncrypted: true))
+            try await hq.apus("replica sync web1")
+            try await requireEventually(within: 90, every: 1_000) { try await !warnsAboutReplica(hq) }
+
+            try await hq.powerOff()
+            try await dr.apus("replica failover web1 --point \(old) --yes")
+            try await expect("old", on: "b c", in: guest, at: dr)
+            for site in sites.all { #expect(try await !hasMarker(site), "\(site.name)") }
+        }
+    }
+
+    private let marker = "SECRET-MARKER"
+
+    @discardableResult
+    private func addKey(_ digits: String, at site: TestSite) async throws -> EncryptionKeyID {
+        let request = AddEncryptionKeyRequest(key: Secret(String(repeating: digits, count: 32)), isCurrent: true)
+        return try await site.client().call(Endpoints.addEncryptionKey, body: request).id
+    }
+
+    private func warnsAboutReplica(_ site: TestSite) async throws -> Bool {
+        try await site.attempt("cluster protection --json").output.contains("but its replica is not")
+    }
+
+    private func hasMarker(_ site: TestSite) async throws -> Bool {
+        let result = try await site.lab.san.exec(["grep", "-qF", marker, site.lab.backingFile(lun: 2)], seconds: 240)
+        try #require(result.code <= 1, "\(result.errors)")
+        return result.isSuccess
+    }
+
+    private func write(_ word: String, to disks: String = "a b c", in guest: SiteGuest, at site: TestSite) async throws {
+        try await guest.run("for d in \(disks); do echo \(word)\(marker) | dd of=/dev/vd$d bs=1M seek=8 conv=fsync; done", at: site)
+    }
+
+    private func expect(_ word: String, on disks: String = "a b c", in guest: SiteGuest, at site: TestSite) async throws {
+        try await guest.waitForWrites(at: site)
+        let read = "for d in \(disks); do dd if=/dev/vd$d bs=4096 skip=2048 count=1 iflag=direct | head -c 3; done"
+        try await guest.run("[ \"$(\(read))\" = \(String(repeating: word, count: disks.split(separator: " ").count)) ]", at: site)
+    }
+}
