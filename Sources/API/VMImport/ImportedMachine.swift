@@ -58,6 +58,8 @@ public struct ImportChoices: Hashable, Sendable {
     public var diskBus: DiskBus?
     /// Whether all disks are thin.
     public var isThin = false
+    /// Whether the VM is encrypted.
+    public var isEncrypted = false
     /// The model of all network adapters; nil selects it from the source.
     public var adapterModel: AdapterModel?
     /// The nodes' bridge for each network of the source, by the name that it has there.
@@ -75,7 +77,7 @@ public struct ImportChoices: Hashable, Sendable {
         (name, memoryMiB, vcpus, self.level) = (request.name, request.memoryMiB, request.vcpus, level)
         (firmware, secureBoot, tpm) = (request.firmware.map { $0 == .uefi ? .uefi : .bios }, request.secureBoot, request.tpm)
         (diskBus, isThin, adapterModel) = (request.diskBus, request.isThin == true, request.adapterModel)
-        (bridges, otherBridge) = (request.bridges ?? [:], request.defaultBridge)
+        (bridges, otherBridge, isEncrypted) = (request.bridges ?? [:], request.defaultBridge, request.isEncrypted == true)
     }
 }
 

@@ -154,6 +154,7 @@ struct MachineDraft {
             interfaces: try interfaces(of: id, choices, &notes), vnc: vnc, onCrash: onCrash, guest: guest, clock: clock,
             description: description, tags: tags)
         for index in definition.disks.indices where choices.isThin { definition.disks[index].isThin = true }
+        definition.isEncrypted = choices.isEncrypted ? true : nil
         definition.cloudInit = allowedCloudInit(definition, &notes)
         selectSecurity(for: &definition, choices, &notes)
         selectBootOrder(for: &definition, choices, &notes)

@@ -90,6 +90,8 @@ public struct ImportRequest: Hashable, Described {
     public var volume: String?
     /// Create thin disks, which support snapshots. The default is thick disks.
     public var isThin: Bool?
+    /// Encrypt the VM with the current key of the cluster.
+    public var isEncrypted: Bool?
 
     /// Creates a request for a cold import with the settings of the source.
     public init(source: String) { self.source = source }
