@@ -317,7 +317,7 @@ let package = Package(
             "Node/NodeValidation",
             [
                 "Ceph", "ClusterAPI", "ClusterModel", "ClusterRules", "Corosync", "DurableFiles", "EmulatedDisks", "Executors", "ISCSI",
-                "KernelDisks", "Membership",
+                "DiskImages", "KernelDisks", "Membership",
                 "MigrationRules", "NodeClient", "NodeContext", "NodeHost", "NodeIdentity", "NodeStorage", "Processes", "QEMU", "SCSI",
                 "SharedDisks", "SwitchoverFrames", "UnixSockets", "VMMigration", "VMProcess", "Validation", "ValidationReport", lifecycle,
                 logging, nioCore, nioPosix, nioSSL,

@@ -21,7 +21,7 @@ enum TestFamilies {
         DiskListTests.self, RoomTests.self, HostUseTests.self, DiskIdentityTests.self, DiskSpeedTests.self, CoherenceTests.self,
         FlushTests.self, ShareTests.self,
         ReservationTests.self, PersistenceTests.self, DefenceTests.self, ContestTests.self, RegistrationLimitTests.self,
-        FencedWriteTests.self, CephChecks.self, NFSChecks.self,
+        FencedWriteTests.self, CephChecks.self, NFSChecks.self, EncryptionChecks.self,
         PlatformTests.self, KernelTests.self, ServiceTests.self, AccessTests.self,
         HypervisorTests.self, GuestTests.self,
         MemberTests.self, HeartbeatTests.self, MachineTests.self,

@@ -39,6 +39,7 @@ struct InventoryCollector: Sendable {
             view.state.nodes.count > 1 ? view.state.hasMigrationLink : view.state.quorum.resilience?.usesMigrationNetwork
         }
         let (backendDisks, freeBytes, nfs) = await (readings, space, nfsFacts())
+        let hasEncryptionKey = await context.cluster?.engine.view?.state.currentEncryptionKey != nil
         // Files of the kernel answer at once, but a directory on a share that is gone does not.
         return await onOwnThread("inventory") {
             var inventory = fill(NodeInventory(node: context.node, collectedAt: begin), answers.0, answers.1)
@@ -46,6 +47,7 @@ struct InventoryCollector: Sendable {
             inventory.storage.mark(answers.2)
             inventory.storage.backends = backends
             inventory.storage.nfs = nfs
+            inventory.storage.hasEncryptionKey = hasEncryptionKey ? true : nil
             for (index, share) in inventory.storage.shares.enumerated() {
                 inventory.storage.shares[index].freeBytes = freeBytes[share.path] ?? nil
             }

@@ -18,6 +18,8 @@ struct StorageFacts: Hashable, Sendable, Codable {
     var backends: [BackendFacts]?
     /// nil if the node's cluster has no share for volumes.
     var nfs: NFSFacts?
+    /// nil if the node belongs to no cluster with an encryption key.
+    var hasEncryptionKey: Bool?
 
     var cephVolumes: [BackendFacts] { (backends ?? []).filter { $0.summary.kind == .ceph } }
 }

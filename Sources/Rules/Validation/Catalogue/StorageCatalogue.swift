@@ -5,7 +5,7 @@ public enum StorageCatalogue {
         preempt, preemptAndAbort, clear, registrationLimit, persistence, arbitration, defence, contest, failover, simultaneousFailover,
         coherence,
         fencedWrites, flush, atomicity, shareVisibility, shareLocks, shareSync, shareRename, cephAccess, cephPool, cephTimeouts,
-        cephFencing, nfsExport, nfsLocks, nfsWrites, nfsCoherence, nfsFencing,
+        cephFencing, nfsExport, nfsLocks, nfsWrites, nfsCoherence, nfsFencing, encryption,
     ]
 
     public static let allDisks = ValidationTest(
@@ -157,6 +157,11 @@ public enum StorageCatalogue {
     public static let nfsFencing = ValidationTest(
         .storage, "nfs-fencing", "NFS: fencing", proves: "Every node has a BMC or a watchdog, which a failover on NFS requires.",
         cure: "Configure a BMC or a watchdog for the node. See quorum-and-fencing.md: Fencing on NFS.")
+
+    /// Applies only to a cluster that has an encryption key.
+    public static let encryption = ValidationTest(
+        .storage, "encryption", "Encryption", proves: "Each node can create a LUKS container, write to it and read the data back.",
+        cure: "Install the packages cryptsetup-bin and qemu-utils. See encryption.md: Requirements.")
 
     private static func reservation(_ name: String, _ title: String, proves: String) -> ValidationTest {
         ValidationTest(
