@@ -275,6 +275,36 @@ interface DestinationPlan {
   refusal?: string  // Why no estimate is available.
 }
 
+interface DirectoryReport {
+  lastCheck?: string  // When this node last checked the directory successfully. Absent if it has not done so with these settings.
+  node: string  // Node that answered the request.
+  problems: { message: string, node: string }[]  // Nodes whose checks fail.
+  revision: string  // Send it with a change, to protect against concurrent changes.
+  settings?: DirectorySettings  // The settings, without the bind password. Absent if no directory is configured.
+}
+
+interface DirectorySettings {
+  baseDN: string  // Distinguished name (DN) of the subtree that contains the users. With the ldap schema, it must also contain the groups.
+  bindDN: string  // DN of a read-only account that searches the directory. Active Directory also accepts USER@DOMAIN.
+  bindPassword?: string  // Password of the bind account. It is never returned. Omit it to keep the stored password.
+  caCertificates?: string  // CA certificates that verify the servers, in PEM format. If absent, the CAs of the host are used.
+  checkIntervalSeconds?: number  // Seconds between two checks of the accounts. The default is 30.
+  gracePeriodSeconds?: number  // Seconds for which sessions and API tokens remain valid after the last successful check. The default is 300.
+  groups: ({ name: string, role: 'reader' | 'operator' | 'administrator', tags?: string[] })[]  // Groups and their roles. Specify a group by its name or its DN.
+  requiresSecondFactor?: boolean  // Whether all directory users must set up two-factor authentication. Absent means false.
+  schema: 'active-directory' | 'ldap'  // Kind of directory.
+  servers: string[]  // Server URLs, in order of preference: ldaps://HOST[:PORT], or ldap://HOST[:PORT] for StartTLS.
+  userAttribute?: string  // Attribute that contains the user name, for the ldap schema. The default is uid.
+  userFilter?: string  // LDAP filter that users must also match.
+}
+
+interface DirectoryTestReport {
+  groups: { dn?: string, name: string, problem?: string }[]  // Result for each mapped group. Empty if no server works.
+  node: string  // Node that ran the test.
+  servers: { dn?: string, name: string, problem?: string }[]  // Result for each server.
+  user?: { dn?: string, explanation: string, groups: ({ name: string, role: 'reader' | 'operator' | 'administrator', tags?: string[] })[], role?: 'reader' | 'operator' | 'administrator', tags?: string[] }  // Result for the requested account. Absent if none was requested, or if no server works.
+}
+
 interface DiscoveredTargets {
   targets: string[]  // Names of the targets that the portal offers to this host.
 }
@@ -319,7 +349,7 @@ interface FileShare {
   name: string  // Name of the share, and of its mount point.
   path: string  // Path of the NFS export, such as /volume1/backups, or name of the SMB share with an optional subdirectory.
   server: string  // Host name or IP address of the file server.
-  use: 'backups' | 'witness'  // What the share stores. It determines the mount options.
+  use: 'backups' | 'witness' | 'volumes'  // What the share stores. It determines the mount options.
   user?: string  // SMB user. Absent for guest access and for NFS.
 }
 
@@ -597,7 +627,7 @@ interface NodeFacts {
   bridgeFaults?: Record<string, { kind: 'down' | 'detached' | 'blocked' | 'no-uplink', uplink?: string }>  // Bridges that are down or have no forwarding uplink, by name. A routed or host-only bridge has no uplink. Absent from older versions.
   bridges: string[]
   certificateWarning?: string  // The warning about a console certificate that expires soon. Absent for none.
-  condition?: { facilityFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, fenceDevices: Record<string, boolean>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], missingFiles?: string[], repositoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string, osdFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }, writeFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' } })[] }  // The state of its storage, links and fencing. Absent outside a cluster and from an older version.
+  condition?: { facilityFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, fenceDevices: Record<string, boolean>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], missingFiles?: string[], repositoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, shareFaults?: Record<string, string>, storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string, osdFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }, writeFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' } })[] }  // The state of its storage, links and fencing. Absent outside a cluster and from an older version.
   cpuAddressBits?: number  // Width of the host's physical addresses.
   cpuFeatures?: string[]  // CPU features that are available to guests on this node, by their QEMU names. Absent from older versions.
   cpuModels: string[]  // CPU models that the node's QEMU can run with this accelerator.
@@ -787,7 +817,7 @@ interface ReplicaStatus {
   owner?: string
   pointCount?: number  // Number of recovery points. Only for a replica.
   problem?: string  // Why replication does not work, or why its status is unknown.
-  progress?: { activity?: string, changedBytes: number, cycles: number, fraction?: number, freezeProblem?: string, newestPointAt?: string, problem?: string, sentBytes: number }  // Only for a primary.
+  progress?: { activity?: string, changedBytes: number, cycles: number, fraction?: number, freezeProblem?: string, isReplicaUnencrypted?: boolean, newestPointAt?: string, problem?: string, sentBytes: number }  // Only for a primary.
   revision?: string  // Send it with a change, to protect against concurrent changes.
   role: ReplicationRole
   settings: ReplicationSettings
@@ -873,7 +903,7 @@ interface ShareRequest {
 }
 
 interface ShareStatus {
-  directory: string  // Directory on the share that you can use as a backup repository or witness.
+  directory: string  // Directory on the share for a backup repository, a witness or the files of volumes.
   nodes: Record<string, ShareMount>  // State of the mount, by node name.
   share: FileShare  // The settings, without the password.
   source: string  // The location in the notation of mount, such as nas:/backups or //nas/backups.
@@ -881,7 +911,7 @@ interface ShareStatus {
 }
 
 interface SharedDiskStatus {
-  backend?: { kind: 'local' | 'ceph', location: string, monitors?: string[], node?: string, user?: string }  // Absent for a LUN of the SAN.
+  backend?: { kind: 'local' | 'ceph' | 'nfs', location: string, monitors?: string[], node?: string, share?: string, user?: string }  // Absent for a LUN of the SAN.
   blockByteCount: number
   byteCount: number
   content: { empty: {} } | { clusterSharedVolume: { id: string, label: string } } | { foreign: { description: string } } | { damaged: { description: string } }
@@ -896,9 +926,15 @@ interface SharedDiskStatus {
   lun: number
   pendingDiscardByteCount?: number  // Free space that has not been returned to Ceph yet.
   product: string
+  requiresEncryption?: boolean  // True if the volume accepts only encrypted VMs. Otherwise absent.
   serial: string
   vendor: string
   volumeState?: 'active' | 'draining' | 'unused'  // Absent unless the disk is a volume and the node is a cluster member.
+}
+
+interface SignInWays {
+  hasDirectory?: boolean  // Whether users can also sign in with an Active Directory or LDAP account. Absent means false.
+  provider?: string  // GET /v1/session/provider redirects to this provider.
 }
 
 interface SiteFailoverPlan {
@@ -983,11 +1019,13 @@ interface TokenReply {
 }
 
 interface UserStatus {
+  accessProblem?: string  // Why a directory user has no access. Absent if the user has access.
   hasSecondFactor?: boolean  // Whether the user has set up two-factor authentication. Absent means false.
   name: string
   needsSecondFactor?: boolean  // Whether two-factor authentication is required for the user. Absent means false.
   revision?: string  // Send it with a change, to protect against concurrent changes.
   role: 'reader' | 'operator' | 'administrator'
+  signsInWithDirectory?: boolean  // Whether the user signs in with an Active Directory or LDAP account. Absent means false.
   signsInWithHost: boolean  // Whether PAM on the node that handles the sign-in checks the password.
   signsInWithProvider?: boolean  // Whether the user signs in through an OpenID Connect provider. Absent means false.
   tags?: string[]  // Limits the role to VMs with one of these tags. Absent for no limit.
@@ -1009,6 +1047,7 @@ interface VMDefinition {
   hotAdded?: { guestBaselineMiB?: number, modulesMiB: number[], vcpus: number }  // The part of memoryMiB and vcpus that was added since the VM booted. Ignored in requests.
   id: string  // SMBIOS system UUID of the VM.
   interfaces: VMInterface[]  // Network adapters.
+  isEncrypted?: boolean  // Whether the disks, saved memory and firmware state are encrypted. To change it, run `apus vm encrypt` or `apus vm decrypt`. Default: false.
   isTemplate?: boolean  // Whether the VM is a template. A template cannot start. Only its name, description, tags and cloud-init settings can change. Default: false.
   machineType: string  // Versioned QEMU machine type: pc-q35-VERSION or pc-i440fx-VERSION.
   maxMemoryMiB?: number  // Size up to which memory can be added while the VM runs.
@@ -1124,12 +1163,14 @@ type Verdict = 'not-applicable' | 'pass' | 'warning' | 'cancelled' | 'failure'
 interface VirtualMachine {
   definition: VMDefinition
   detached?: VMDisk[]  // Detached disks, which keep their data.
+  encryption?: { key: string, nonce: string }  // Present if each allocation of the VM is a LUKS container. Requires configuration level 24.
+  erasure?: { extents: { extent: { byteCount: number, byteOffset: number, disk: string }, name: string }[], isDone: boolean }  // Previous disks of an encrypted VM that are being erased. Requires configuration level 24.
   extents: Record<string, { byteCount: number, byteOffset: number, disk: string }>  // First extent of each disk, by disk name. Most disks have only one extent.
   firmwareVariables?: { byteCount: number, byteOffset: number, disk: string }  // Extent of the UEFI variables. Only for a UEFI VM.
   hasJournal?: boolean  // Whether the VM has a journal with recovery points of replication. Requires configuration level 15.
   isIncomplete?: boolean  // True while the VM is being created or deleted. Otherwise absent.
   moreExtents?: Record<string, { byteCount: number, byteOffset: number, disk: string }[]>  // Additional extents of disks that have grown.
-  moves?: Record<string, { extents: { byteCount: number, byteOffset: number, disk: string }[], isDone: boolean }>  // Disks that are being moved to another volume, by disk name.
+  moves?: Record<string, { encryption?: { key: string, nonce: string }, extents: { byteCount: number, byteOffset: number, disk: string }[], isDone: boolean }>  // Disks that are being moved to another volume, by disk name.
   origin?: { id: string, repository: string }  // Backup that supplies the data that has not been restored to the disks yet. Requires configuration level 8.
   ownershipSlot: { disk: string, index: number }  // Location of the ownership record, which names the node that is allowed to run the VM.
   partialSnapshot?: string  // Snapshot that is being created or deleted and cannot be used. Requires configuration level 6.
