@@ -35,6 +35,7 @@ boot_id() { on "$1" 20 "cat /proc/sys/kernel/random/boot_id"; }
 has_rebooted() { local id; id=$(boot_id "$1") && [ "$id" != "$2" ]; }
 # qemu_of HOST - prints the process ID of the VM's QEMU, and fails if it has none on that host.
 qemu_of() { on "$1" 20 "pgrep -f '^[^ ]*qemu-system.*tick'"; }
+has_no_qemu() { on "$1" 20 "! pgrep -f '^[^ ]*qemu-system.*tick'"; }
 # find_vm - sets `active` to the node that runs the VM, and `standby` to the other one.
 find_vm() {
   active=n1 standby=n2
@@ -96,16 +97,17 @@ check_successor() {
 }
 
 step_install() {
-  local host job jobs=()
+  local host
   [ -e "${packages[0]}" ] || die "there are no packages; build them with \`make package\` or Lab/hosts/packages.sh"
   "$hosts" up "${nodes[@]}"
   # Unlike `up`, `power-on` does not connect the nodes to the iSCSI target.
-  { "$hosts" power-on san && add_packages san nfs-kernel-server; } & jobs+=($!)
+  "$hosts" power-on san
+  "$hosts" install "${packages[@]}"
+  add_packages san nfs-kernel-server
   for host in "${nodes[@]}"; do
-    { add_packages "$host" nfs-common && "$hosts" install "${packages[@]}" -- "$host" &&
-      on "$host" 120 "apus node setup --address 10.90.0.${host#n} >/dev/null"; } & jobs+=($!)
+    add_packages "$host" nfs-common
+    on "$host" 120 "apus node setup --address 10.90.0.${host#n} >/dev/null"
   done
-  for job in "${jobs[@]}"; do wait "$job" || die "cannot install the packages"; done
   on san 120 "set -e; mkdir -p /srv/volumes /srv/witness
     printf '%s *(rw,sync,no_root_squash,no_subtree_check)\n' /srv/volumes /srv/witness >/etc/exports
     systemctl start nfs-server; exportfs -ra; sync" || die "cannot export the directories"
@@ -125,7 +127,8 @@ step_cluster() {
 validate() {
   local report code=0
   report=$(on n1 600 "apus validate --yes --json --tests $2") || code=$?
-  jq -r '.results[] | .id as $id | .findings[] | "\($id) \(.verdict): \(.reason)"' <<<"$report" || die "the validation has no report: $report"
+  jq -r '.results[] | .id as $id | .findings[] | select(.verdict != "not-applicable") | "\($id) \(.verdict): \(.reason)"' <<<"$report" ||
+    die "the validation has no report: $report"
   [ $code = "$1" ] || die "the validation exited with $code instead of $1"
   jq -e ".results | map({key: .id, value: .verdict}) | from_entries | $3" <<<"$report" >/dev/null || die "the verdicts do not meet: $3"
 }
@@ -151,6 +154,7 @@ step_migrate() {
   find_vm
   record=$(ticks "$active")
   on "$active" 300 "apus vm migrate tick --to $standby" || die "the migration failed"
+  eventually 60 "QEMU exits on $active" has_no_qemu "$active"
   find_vm
   [ -z "$(on "$active" 20 "grep -a BOOTED $(serial_log tick) || :")" ] || die "the guest has rebooted"
   check_journal "$record"
@@ -166,10 +170,10 @@ step_unfenced() {
   eventually 180 "$standby reports that it cannot fence" \
     holds "$standby" "cluster/events/$event" 'map("\(.sentence) \(.cause)")' 'any(contains("cannot fail over") and contains("NFS"))'
   sleep $((10 * slowdown))
-  ! qemu_of "$standby" || die "the VM failed over without a fence"
+  has_no_qemu "$standby" || die "the VM failed over without a fence"
   reconnect "$active"
   eventually 240 "the guest continues on $active" goes_on "$active"
-  ! qemu_of "$standby" || die "the VM runs on both nodes"
+  has_no_qemu "$standby" || die "the VM runs on both nodes"
   check_journal "$record"
 }
 
