@@ -15,7 +15,7 @@ struct ShareFolder: Sendable {
 
     /// Nil when there is no such file.
     func read(_ name: String) throws(WitnessError) -> [UInt8]? {
-        let file = open(path + "/" + name, O_RDONLY | O_CLOEXEC)
+        let file = Self.openWithoutDelegation(path + "/" + name, flags: O_RDONLY)
         guard file >= 0 else {
             if errno == ENOENT { return nil }
             throw failure("\(name) cannot be opened")
@@ -46,6 +46,28 @@ struct ShareFolder: Sendable {
 
     func remove(_ name: String) throws(WitnessError) {
         guard unlink(path + "/" + name) == 0 || errno == ENOENT else { throw failure("\(name) cannot be removed") }
+    }
+
+    /// Opens a file like open(2), and asks an NFS server not to delegate it to this node.
+    ///
+    /// The delegation of a failed node would block the other nodes until its lease has expired, which takes 90 s or more. With NFS 4.1
+    /// or later, Linux declines delegations for a file that is opened with O_DIRECT. The returned descriptor uses buffered I/O.
+    static func openWithoutDelegation(_ path: String, flags: Int32) -> Int32 {
+        // O_DIRECT, which Foundation does not show.
+        #if arch(arm64)
+            let direct: Int32 = 0o200000
+        #else
+            let direct: Int32 = 0o40000
+        #endif
+        let file = open(path, flags | direct | O_CLOEXEC, 0o600)
+        if file >= 0 {
+            if fcntl(file, F_SETFL, 0) == 0 { return file }
+            close(file)
+        } else if errno != EINVAL {
+            return file
+        }
+        // The file system has no direct I/O.
+        return open(path, flags | O_CLOEXEC, 0o600)
     }
 
     private func failure(_ what: String) -> WitnessError { .share(path: path, "\(what): \(String(cString: strerror(errno)))") }

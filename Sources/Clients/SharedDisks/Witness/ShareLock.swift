@@ -46,7 +46,7 @@ struct ShareLock: ~Copyable {
 
     /// - Parameter changes: Nobody else may even read meanwhile.
     init(path: String, changes: Bool) throws(WitnessError) {
-        let file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+        let file = ShareFolder.openWithoutDelegation(path, flags: O_RDWR | O_CREAT)
         guard file >= 0 else { throw .share(path: path, "it cannot be opened: \(String(cString: strerror(errno)))") }
         var request = flock()
         request.l_type = Int16(changes ? F_WRLCK : F_RDLCK)
