@@ -58,6 +58,7 @@ private struct DirectoryScenario {
     }
 
     func configureInConsole() async throws {
+        try await browser.look(.desk, .light)
         try await stage.visit("directory")
         try await browser.click(.link, "Connect a directory…")
         let fields = [
