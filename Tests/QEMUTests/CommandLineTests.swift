@@ -128,6 +128,20 @@ struct CommandLineTests {
         #expect(!commandLine.arguments.contains { $0.contains("lab-secret") })
     }
 
+    @Test("The disks of an encrypted VM share one secret, which is not on the command line")
+    func encryption() throws {
+        let definition = Sample.definition(disks: 2)
+        let secret = LUKSSecret(Secret("the passphrase"), nonce: UUID())
+        var settings = Sample.settings(for: definition)
+        settings.attachments = settings.attachments.mapValues { .encrypted($0, secret: secret) }
+        let commandLine = try QEMUCommandLine(Sample.machine(definition), on: settings)
+        #expect(commandLine.secrets == [secret.id: "the passphrase"])
+        #expect(commandLine.options("-object").count { $0.contains(secret.id) } == 1)
+        #expect(commandLine.options("-blockdev").count { $0.contains(#""key-secret":"\#(secret.id)""#) } == 2)
+        #expect(!commandLine.arguments.contains { $0.contains("the passphrase") })
+        #expect(!"\(settings.attachments)".contains("the passphrase"))
+    }
+
     @Test("A UEFI machine on i440FX with two NBD disks and a display: what differs")
     func uefi() throws {
         let definition = Sample.definition(machineType: "pc-i440fx-7.2", firmware: .uefi, disks: 2, vnc: true)

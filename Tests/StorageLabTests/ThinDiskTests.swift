@@ -61,6 +61,34 @@ struct ThinDiskTests {
         try await machine.delete()
     }
 
+    @Test("After its encryption, a thin disk keeps its snapshot and grows, and a thick disk is added and grown", .timeLimit(.minutes(10)))
+    func encrypted() async throws {
+        let machine = GuestMachine(try MachinesTrait.get().stage, number: 8, guest: .linux)
+        let client = try machine.client(n1)
+        _ = try await start(machine)
+        let snapshot = SnapshotRequest(name: SnapshotName(unchecked: "plain"))
+        try await client.call(Endpoints.takeSnapshot, machine.name, body: snapshot)
+        let key = AddEncryptionKeyRequest(key: Secret(String(repeating: "5e", count: 32)), isCurrent: true)
+        _ = try await client.call(Endpoints.addEncryptionKey, body: key)
+        try await client.call(Endpoints.encryptVM, machine.name, body: EncryptVMRequest(isEncrypted: true))
+
+        #expect(try await machine.run(Self.write, on: n1).contains("300+0"))
+        #expect(try await client.machine(machine.name).machine.extents(of: "data").count > 1)
+        let shell = machine.stage.shell
+        try await shell.run("apus vm set \(machine.name) disk.more=4MiB; apus vm set \(machine.name) disk.more=8MiB")
+        try await machine.migrate(to: n2)
+        _ = try await machine.settle()
+        #expect(try await machine.run(Self.read, on: n2) == "end")
+        #expect(
+            try await machine.run("wc -c </dev/vdc; tr -d '\\0' </dev/vdc | wc -c", on: n2).split(whereSeparator: \.isNewline) == [
+                "8388608", "0",
+            ])
+
+        try await shell.run("apus vm snapshot revert \(machine.name) plain --yes")
+        #expect(try await client.machine(machine.name).machine.definition.isEncrypted == true)
+        try await machine.delete()
+    }
+
     @Test("They grow while they are written, move, are copied, and go back to what they were", .timeLimit(.minutes(6)))
     func grow() async throws {
         let machine = GuestMachine(try MachinesTrait.get().stage, number: 7, guest: .linux)

@@ -81,6 +81,36 @@ struct WindowsTests {
         #expect(try companions(of: machine).isEmpty)
     }
 
+    @Test("The TPM keeps its state when a running VM is encrypted, migrates and restarts", .timeLimit(.minutes(10)))
+    func encryption() async throws {
+        let stage = try MachinesTrait.get().stage
+        try await stage.lab.guest().makeImage(at: stage.node(n1).stateFolder + "/signed.img", options: ["--signed"])
+        let machine = GuestMachine(stage, number: 8)
+        let definition = VMDefinition(
+            name: machine.name, id: machine.id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .uefi,
+            disks: [VMDisk(name: "root", byteCount: 64 << 20)], interfaces: [], guest: .windows)
+        let client = try machine.client(n1)
+        _ = try await client.createMachine(CreateMachineRequest(definition: definition, image: "/var/lib/apus/signed.img"))
+        _ = try await client.startMachine(machine.name)
+        try await awaitBoot(of: machine, on: n1)
+        #expect(try await machine.run(Self.defineSpace, on: n1).hasPrefix("80020000001300000000"))
+
+        let key = AddEncryptionKeyRequest(key: Secret(String(repeating: "5e", count: 32)), isCurrent: true)
+        _ = try await client.call(Endpoints.addEncryptionKey, body: key)
+        try await client.call(Endpoints.encryptVM, machine.name, body: EncryptVMRequest(isEncrypted: true))
+        // One index is defined before the encryption, one after it, and one after the migration.
+        func atIndex(_ index: Int, _ command: String) -> String { command.replacing("\\x50\\x00\\x01", with: "\\x50\\x00\\x0\(index)") }
+        #expect(try await machine.run(atIndex(2, Self.defineSpace), on: n1).hasPrefix("80020000001300000000"))
+        try await machine.migrate(to: n2)
+        #expect(try await machine.run(atIndex(3, Self.defineSpace), on: n2).hasPrefix("80020000001300000000"))
+
+        try await stage.shell.run("apus vm stop \(machine.name) --force")
+        try await stage.shell.run("rm -f /run/apus/machines/\(machine.name)/serial.log; apus vm start \(machine.name) --on n1")
+        try await awaitBoot(of: machine, on: n1)
+        for index in 1...3 { #expect(try await machine.run(atIndex(index, Self.readSpace), on: n1).hasPrefix("80010000003e00000000")) }
+        try await machine.delete()
+    }
+
     @Test(
         "A machine whose firmware trusts old keys alone trusts new ones from the next start after somebody agreed", .timeLimit(.minutes(6)))
     func keys() async throws {

@@ -1,4 +1,6 @@
 import ClusterModel
+import DiskImages
+import Foundation
 import Logging
 import NodeContext
 import NodeStorage
@@ -43,7 +45,17 @@ package enum TPMTransfer {
 
     private static func connect(_ node: some StorageComponent, _ local: LocalMachine) async throws -> IncomingTPM? {
         guard let variables = local.machine.firmwareVariables else { return nil }
-        return try await IncomingTPM.connect(in: local.process.folder, logger: node.logger) { [storage = node.storage] byteCount in
+        let folder = local.process.folder
+        if local.machine.encryption != nil, FileManager.default.fileExists(atPath: MachineTPM.arrivedState(in: folder)),
+            let plaintext = try await node.openFirmwareVariables(of: local.machine)
+        {
+            // The first read starts the helper process, which must not happen in the pause.
+            _ = try await plaintext.read(at: 0, count: plaintext.blockByteCount)
+            return try await IncomingTPM.connect(in: folder, logger: node.logger) {
+                try await plaintext.read(at: MachineTPM.stateOffset, count: $0)
+            }
+        }
+        return try await IncomingTPM.connect(in: folder, logger: node.logger) { [storage = node.storage] byteCount in
             try await storage.readWithoutLease(variables, at: MachineTPM.stateOffset, count: byteCount)
         }
     }
@@ -57,9 +69,8 @@ package enum TPMTransfer {
     }
 
     private static func moveState(_ node: some StorageComponent, _ local: LocalMachine, _ tpm: IncomingTPM) async throws {
-        if let variables = local.machine.firmwareVariables, try await !tpm.usesVolume {
+        if try await !tpm.usesVolume, let bytes = try await node.openFirmwareVariables(of: local.machine) {
             try await openVolume(node, local, tpm)
-            let bytes = try await node.storage.bytes(of: [variables])
             if let blocks = try await tpm.pendingWrite() {
                 node.logger.info(
                     "writing the TPM state to the volume", metadata: ["vm": "\(local.machine.name)", "bytes": "\(blocks.count)"])

@@ -4,7 +4,7 @@ import Foundation
 import Logging
 import QEMU
 
-/// Mirrors a disk or the UEFI variables of a running VM to a volume on another data path (decision 0082).
+/// Mirrors a disk or the UEFI variables of a running VM to another data path (decision 0082), or into or out of a LUKS container.
 ///
 /// The mirror replaces the protocol node of the disk, so reopening the disk removes it from QEMU.
 package struct DiskMirror: Sendable {

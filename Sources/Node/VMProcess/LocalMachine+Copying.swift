@@ -222,6 +222,7 @@ extension LocalMachine {
 
     func prepareCopies(in targets: [String: DiskAttachment], thin: Set<String>, isPass: Bool = false) async throws -> [DiskCopy] {
         guard !targets.isEmpty else { return [] }
+        try await monitor.addSecrets(of: targets.values, for: process)
         let nodes = try await blockNodeNames()
         let definition = machine.definition
         var copies: [DiskCopy] = []

@@ -20,6 +20,7 @@ extension LocalMachine {
         _ machine: VirtualMachine, _ attachments: [String: DiskAttachment], taps: [String: String], adapters: AdapterSettings
     ) async throws {
         let definition = machine.definition
+        try await monitor.addSecrets(of: attachments.values, for: process)
         let there = Set(try await monitor.execute(.qomList(Self.devices)).map(\.name))
         let disks = try definition.disks.indices.map { index in
             guard let attachment = attachments[definition.disks[index].name] else {

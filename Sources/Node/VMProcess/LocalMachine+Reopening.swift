@@ -6,6 +6,7 @@ import QMP
 /// Switches a running VM to the current exports of its storage. QEMU completes the requests in progress first.
 extension LocalMachine {
     package func reopen(_ disks: Set<String>, of machine: VirtualMachine, _ attachments: [String: DiskAttachment]) async throws {
+        try await monitor.addSecrets(of: attachments.values, for: process)
         let nodes = try await monitor.execute(.queryNamedBlockNodes)
         for (index, disk) in machine.definition.disks.enumerated() where disks.contains(disk.name) {
             guard let attachment = attachments[disk.name] else { throw CommandLineError.noAttachment(machine.name, disk: disk.name) }
@@ -35,11 +36,13 @@ extension LocalMachine {
 
     /// Includes the TPM state, which is in the same extent but is served by another process.
     package func reopenFirmwareVariables(_ attachment: DiskAttachment, logger: Logger) async throws {
+        try await monitor.addSecrets(of: [attachment], for: process)
         try await monitor.reopen(
             DiskAttachment.firmwareVariablesNode, as: attachment.firmwareVariablesOptions, among: monitor.execute(.queryNamedBlockNodes))
         guard machine.definition.hasTPM else { return }
         let daemon = try await QMPClient.connect(to: MachineTPM.storageSocket(in: process.folder), within: .seconds(5), logger: logger)
         do {
+            try await daemon.addSecrets(of: [attachment], for: process)
             let options = MachineTPM(beside: attachment, isIncoming: false).nodesOnVolume.opened
             try await daemon.reopen(MachineTPM.extentNode, as: options, among: daemon.execute(.queryNamedBlockNodes))
         } catch {

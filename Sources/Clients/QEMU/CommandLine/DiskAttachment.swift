@@ -19,6 +19,8 @@ public enum DiskAttachment: Hashable, Sendable {
     indirect case mirror(DiskAttachment, copy: DiskAttachment)
     /// For the copy of a mirror: writes and flushes always succeed, and do not wait for a lost connection.
     indirect case ignoringErrors(DiskAttachment, byteCount: UInt64)
+    /// The payload of a LUKS container. QEMU must have the secret before it opens the attachment.
+    indirect case encrypted(DiskAttachment, secret: LUKSSecret)
 }
 
 /// A logical unit reached through libiscsi inside QEMU.
@@ -53,7 +55,7 @@ extension DiskAttachment {
     /// When the other end goes away, what is sent to it fails at once: the guest whose disk is copied may wait for it.
     public func copyNodeOptions(node: String, byteCount: UInt64, isThin: Bool = false) -> [String] {
         (isThin ? thinBlockNodes(node: node, secretID: nil) : blockNodes(node: node, secretID: nil, byteCount: byteCount)).map {
-            $0.without("reconnect-delay").json
+            $0.withoutNested("reconnect-delay").json
         }
     }
 
@@ -177,7 +179,14 @@ extension DiskAttachment {
             return Self.quorum(node, of: [source.inlineNode(), writeOnly], threshold: 2, byteCount)
         case .ignoringErrors(let target, let size):
             let sink: OptionValue = ["driver": "null-co", "size": .number(size)]
-            return Self.quorum(node, of: [target.inlineNode(waitsForReconnect: false), sink], threshold: 1, byteCount)
+            return Self.quorum(node, of: [target.inlineNode().withoutNested("reconnect-delay"), sink], threshold: 1, byteCount)
+        case .encrypted(let container, let secret):
+            // The LUKS node takes the place of the protocol node, so that a disk can be reopened with or without encryption.
+            let whole: OptionValue = ["driver": "raw", "node-name": .text(node), "file": .text(lower)]
+            return [
+                ["driver": "luks", "node-name": .text(lower), "key-secret": .text(secret.id), "file": container.inlineNode()],
+                byteCount.map { whole.adding("size", .number($0)) } ?? whole,
+            ]
         }
     }
 
@@ -193,9 +202,9 @@ extension DiskAttachment {
     }
 
     /// The attachment as an unnamed child node, which QEMU closes together with its parent.
-    private func inlineNode(waitsForReconnect: Bool = true) -> OptionValue {
+    private func inlineNode() -> OptionValue {
         let nodes = blockNodes("", nil, nil).map { $0.without("node-name") }
-        return nodes[1].without("file").adding("file", waitsForReconnect ? nodes[0] : nodes[0].without("reconnect-delay"))
+        return nodes[1].without("file").adding("file", nodes[0])
     }
 
     /// QEMU locks whole files, and other machines have other extents of a shared disk; the ownership record guards the extent.

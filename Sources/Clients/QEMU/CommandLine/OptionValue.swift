@@ -42,6 +42,12 @@ enum OptionValue: Hashable, Sendable, ExpressibleByStringLiteral, ExpressibleByB
         return .group(members.filter { $0.name != name })
     }
 
+    /// The group without a member, which is also removed from the groups that it contains.
+    func withoutNested(_ name: String) -> OptionValue {
+        guard case .group(let members) = without(name) else { return self }
+        return .group(members.map { Member(name: $0.name, value: $0.value.withoutNested(name)) })
+    }
+
     /// RFC 8259.
     var json: String {
         switch self {

@@ -406,6 +406,9 @@ private struct Builder {
 
     /// - Returns: What the block node names it by; nil where there is none.
     private mutating func addSecret(of attachment: DiskAttachment, node: String) -> String? {
+        for secret in attachment.luksSecrets where secrets.updateValue(secret.passphrase.exposed, forKey: secret.id) == nil {
+            add(object: secret.object(in: host.folder))
+        }
         guard let secret = attachment.secret else { return nil }
         let id = node + "-secret"
         secrets[id] = secret

@@ -122,8 +122,9 @@ extension MachineProcess {
         MachineTPM.end(in: folder)
         try folder.create(for: user)
         do throws(MachineProcessError) {
-            try commandLine.tpm?.start(in: folder, for: user)
+            // The storage daemon of the TPM reads the passphrase too.
             for (name, secret) in commandLine.secrets { try folder.write(Array(secret.utf8), to: name, for: user) }
+            try commandLine.tpm?.start(in: folder, for: user)
             for (name, bytes) in commandLine.files { try folder.write(bytes, to: name, for: user) }
             let identity = try spawn(program, commandLine.arguments, folder: folder, user: user)
             do throws(MachineProcessError) { try relay?.start(in: folder, for: user) } catch {

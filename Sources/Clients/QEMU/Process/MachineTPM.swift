@@ -72,10 +72,11 @@ public struct MachineTPM: Hashable, Sendable {
                 ]
                 nodes = [local.json, Self.shown(of: Self.arrivedNode).json]
             }
-            let storage = [
+            var storage = [
                 "--chardev", "socket,id=monitor,path=\(keyvalText(Self.storageSocket(in: folder))),server=on,wait=off", "--monitor",
                 "chardev=monitor",
             ]
+            storage += variables.luksSecrets.flatMap { ["--object", $0.object(in: folder).json] }
             let export = "type=fuse,id=tpm,node-name=\(Self.stateNode),mountpoint=\(keyvalText(file)),writable=on,allow-other=on"
             try Self.run(
                 "/usr/bin/qemu-storage-daemon", storage + nodes.flatMap { ["--blockdev", $0] } + ["--export", export], log, folder,

@@ -25,7 +25,7 @@ extension StorageAccess {
             attachments = try await open(exports, of: machine, for: user).current
         } else {
             // Nothing grows there.
-            for (name, export) in exports { attachments[name] = try await attachment(of: export.extents[0]) }
+            for (name, export) in exports { attachments[name] = try await attachment(of: export.range.extents[0]) }
         }
         let variables = attachments.removeValue(forKey: VirtualMachine.firmwareVariablesName)
         return (attachments, variables)
@@ -35,19 +35,20 @@ extension StorageAccess {
     package struct MoveAttachments: Sendable {
         /// The locations in the configuration.
         package var current: [String: DiskAttachment] = [:]
-        /// For the disks that change their data path: the destination before the commit, and the source after it.
+        /// For the disks that QEMU mirrors: the destination before the commit, and the source after it.
         package var other: [String: DiskAttachment] = [:]
     }
 
-    /// The disks whose move is between two data paths.
-    package nonisolated func disksChangingPath(of machine: VirtualMachine) -> Set<String> {
+    /// The disks whose move no data path can copy, because it is between two data paths or has encryption on either side.
+    package nonisolated func disksMirroredByQEMU(of machine: VirtualMachine) -> Set<String> {
         let moves = (machine.moves ?? [:]).filter { disk, move in
-            Set((machine.extents(of: disk) + move.extents).map { pathID(of: $0.disk) }).count > 1
+            machine.encryption != nil || move.encryption != nil
+                || Set((machine.extents(of: disk) + move.extents).map { pathID(of: $0.disk) }).count > 1
         }
         return Set(moves.keys)
     }
 
-    /// Gives QEMU access to the disks of a VM, and to both locations of those that change their data path.
+    /// Gives QEMU access to the disks of a VM, and to both locations of those that it mirrors.
     ///
     /// - Parameter areCopied: Whether each data path copies the disks that move within it.
     package func moveAttachments(
@@ -55,69 +56,81 @@ extension StorageAccess {
     ) async throws -> MoveAttachments {
         await backends?.addMissing()
         var exports = try exports(of: machine, images: images)
-        var others: [String: DataPathExport] = [:]
-        let changing = disksChangingPath(of: machine)
+        var others: [String: DiskExport] = [:]
+        let mirrored = disksMirroredByQEMU(of: machine)
         // Variables that the firmware does not use are copied like a detached disk.
         for (disk, move) in machine.moves ?? [:] where disk != VirtualMachine.firmwareVariablesName || machine.definition.firmware == .uefi
         {
-            if changing.contains(disk) {
-                others[disk] = exports[disk].flatMap { DataPathExport(move.extents, byteCount: $0.byteCount) }
+            if mirrored.contains(disk), let location = machine.moveLocation(of: disk) {
+                others[disk] = exports[disk].flatMap { DiskExport(disk, at: location, byteCount: $0.payloadByteCount) }
             } else if areCopied, !move.isDone {
-                exports[disk]?.copy = move.extents
+                exports[disk]?.range.copy = move.extents
             }
         }
         return try await open(exports, and: others, of: machine, for: user)
     }
 
-    /// Ends QEMU's access to disks and images on the data paths that they have left. QEMU must have closed them.
+    /// Ends QEMU's access to disks and images at the locations that they have left. QEMU must have closed them.
     package func revokeOtherLocations(of machine: VirtualMachine, for user: MachineUser, images: [ImageName: LibraryImage]) async throws {
         let exports = try exports(of: machine, images: images)
         _ = try await open(exports, of: machine, for: user)
-        for (name, export) in exports where pathID(of: export.disk) != .san {
+        for export in exports.values where pathID(of: export.range.disk) != .san {
+            try await (dataPath as? KernelDiskPath)?.removeDevice(of: export.name, machine: machine.definition.id)
+        }
+        for disk in (machine.moves ?? [:]).keys {
+            guard let name = machine.moveLocation(of: disk)?.exportName(of: disk), name != exports[disk]?.name else { continue }
             try await (dataPath as? KernelDiskPath)?.removeDevice(of: name, machine: machine.definition.id)
         }
     }
 
     /// Replaces the exports of a VM on all paths.
     ///
-    /// - Parameter others: Each is on another path than the export of the same name.
+    /// - Parameter others: Each is on another path, or has another export name, than the entry of `exports` for the same disk.
     private func open(
-        _ exports: [String: DataPathExport], and others: [String: DataPathExport] = [:], of machine: VirtualMachine, for user: MachineUser
+        _ exports: [String: DiskExport], and others: [String: DiskExport] = [:], of machine: VirtualMachine, for user: MachineUser
     ) async throws -> MoveAttachments {
         await backends?.addMissing()
-        let extents = exports.values.flatMap { $0.extents + ($0.copy ?? []) } + others.values.flatMap(\.extents)
+        let all = exports.map { (disk: $0.key, export: $0.value) } + others.map { (disk: $0.key, export: $0.value) }
+        let extents = all.flatMap { $0.export.range.extents + ($0.export.range.copy ?? []) }
         for disk in Set(extents.map(\.disk)) where usesKernelDisks || backend(of: disk) != nil {
             try await rescanIfNeeded(disk, for: extents)
         }
         var attachments = MoveAttachments()
-        let (vm, thick) = (machine.definition.id, Set(machine.definition.disks.filter { $0.isThin != true }.map(\.name)))
+        let (vm, thickDisks) = (machine.definition.id, Set(machine.definition.disks.filter { $0.isThin != true }.map(\.name)))
         for (id, path) in paths {
-            let own = exports.filter { pathID(of: $0.value.disk) == id }
-            let all = own.merging(others.filter { pathID(of: $0.value.disk) == id }) { first, _ in first }
-            if all.isEmpty {
+            let here = all.filter { pathID(of: $0.export.range.disk) == id }
+            guard !here.isEmpty else {
                 try path.close(vm)
-            } else {
-                let opened =
-                    if let direct = path as? DirectDiskPath {
-                        try await direct.open(all, thick: thick, of: vm, for: user.userID)
-                    } else {
-                        try await path.open(all, of: vm, for: user.userID)
-                    }
-                for (name, attachment) in opened {
-                    if own[name] != nil { attachments.current[name] = attachment } else { attachments.other[name] = attachment }
+                continue
+            }
+            let ranges = Dictionary(here.map { ($0.export.name, $0.export.range) }) { first, _ in first }
+            let thick = Set(here.filter { thickDisks.contains($0.disk) }.map(\.export.name))
+            let opened =
+                if let direct = path as? DirectDiskPath {
+                    try await direct.open(ranges, thick: thick, of: vm, for: user.userID)
+                } else {
+                    try await path.open(ranges, of: vm, for: user.userID)
                 }
+            for (disk, export) in here {
+                guard var attachment = opened[export.name] else { continue }
+                if let encryption = export.encryption {
+                    attachment = .encrypted(attachment, secret: LUKSSecret(try await passphrase(for: encryption), nonce: encryption.nonce))
+                }
+                if export == exports[disk] { attachments.current[disk] = attachment } else { attachments.other[disk] = attachment }
             }
         }
         return attachments
     }
 
-    private func exports(of machine: VirtualMachine, images: [ImageName: LibraryImage]) throws -> [String: DataPathExport] {
-        var exports: [String: DataPathExport] = [:]
+    private func exports(of machine: VirtualMachine, images: [ImageName: LibraryImage]) throws -> [String: DiskExport] {
+        var exports: [String: DiskExport] = [:]
         for disk in machine.definition.disks {
             // All that a thin disk has is its image's.
-            exports[disk.name] = DataPathExport(machine.extents(of: disk.name), byteCount: disk.isThin == true ? nil : disk.byteCount)
+            exports[disk.name] = DiskExport(
+                disk.name, at: machine.location(of: disk.name), byteCount: disk.isThin == true ? nil : disk.byteCount)
         }
-        if let variables = machine.firmwareVariables { exports[VirtualMachine.firmwareVariablesName] = DataPathExport([variables]) }
+        let variables = VirtualMachine.firmwareVariablesName
+        exports[variables] = DiskExport(variables, at: machine.location(of: variables))
         for name in Set((machine.definition.cdroms ?? []).compactMap(\.image)) {
             guard let image = images[name] else {
                 throw APIError(
@@ -125,15 +138,17 @@ extension StorageAccess {
                     "A CD-ROM drive of \(machine.name) uses the image \(name), which is no longer in the image library. "
                         + "Empty the drive: apus vm set \(machine.name) cdrom=empty", node: self.name)
             }
-            exports[name.attachmentKey] = DataPathExport([image.extent], byteCount: image.wholeByteCount, isReadOnly: true)
+            let location = DiskLocation(extents: [image.extent], encryption: nil)
+            exports[name.attachmentKey] = DiskExport(name.attachmentKey, at: location, byteCount: image.wholeByteCount, isReadOnly: true)
         }
         return exports
     }
 
     /// Ends QEMU's access to a detached disk before its space is freed. `apus-diskd` already exports only the attached disks.
-    package func revokeAccess(toDetachedDisk disk: String, of machine: UUID) async throws {
-        try await (dataPath as? KernelDiskPath)?.removeDevice(of: disk, machine: machine)
-        for case let path as DirectDiskPath in paths.values { try await path.removeDevice(of: disk, machine: machine) }
+    package func revokeAccess(toDetachedDisk disk: String, of machine: VirtualMachine) async throws {
+        let (name, id) = (machine.location(of: disk).exportName(of: disk), machine.definition.id)
+        try await (dataPath as? KernelDiskPath)?.removeDevice(of: name, machine: id)
+        for case let path as DirectDiskPath in paths.values { try await path.removeDevice(of: name, machine: id) }
     }
 
     /// No QEMU of the machine is here any more.

@@ -9,7 +9,7 @@ import SharedDisks
 extension StorageAccess {
     /// Fails if a move has space on another data path that does not respond. The cleanup would hold the VM's lock during the stall.
     package func requireOtherLocations(of machine: VirtualMachine) async throws {
-        for volume in Set(disksChangingPath(of: machine).compactMap { machine.moves?[$0]?.extents.first?.disk }) {
+        for volume in Set(disksMirroredByQEMU(of: machine).compactMap { machine.moves?[$0]?.extents.first?.disk }) {
             // A SCSI command outlasts its cancellation, so a child task would not meet the deadline.
             let reading = Task { await Result { () async throws in try await knownDisk(volume).read(byteOffset: 0, count: 4_096) } }
             defer { reading.cancel() }

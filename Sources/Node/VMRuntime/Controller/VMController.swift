@@ -3,6 +3,7 @@ import ClusterModel
 import ClusterRules
 import Executors
 import Foundation
+import Logging
 import MachineRules
 import NodeContext
 import QEMU
@@ -187,12 +188,14 @@ actor VMController: ManagedVM {
     func forget() async throws {
         try tools.store.remove(name)
         roster.remove(self, named: name)
+        copies.erasure?.task.cancel()
         changes.signal()
         await arrival?.close()
     }
 
     /// The service ends; the machine runs on.
     func close() async {
+        copies.erasure?.task.cancel()
         await LiveRestore.endShowing(self)
         await local?.detach()
     }
@@ -216,7 +219,7 @@ actor VMController: ManagedVM {
         let isBusy = arrival != nil || stored.outgoing != nil || stored.awaitsNode == true || awaitsDependencies || isBackingUp
         let machine = inLog.machine
         let isComplete = machine.isIncomplete != true && machine.partialSnapshot == nil && inLog.withoutLooseRoom == machine
-        return isStopped && !isBusy && isComplete && stored.machine == machine && !Self.hasDueRemovals(inLog)
+        return isStopped && !isBusy && isComplete && machine.erasure == nil && stored.machine == machine && !Self.hasDueRemovals(inLog)
     }
 
     /// Whether the log must be updated if the VM has no QEMU.
@@ -240,6 +243,7 @@ actor VMController: ManagedVM {
             await ifFree(for: .step) { await completeRemovals() }
         }
         await tidyRoom(inLog)
+        do { try await PlaintextEraser.advance(self) } catch { log("failed to free the erased disks of a VM, will retry", error, .info) }
         await saveForDrain()
     }
 }

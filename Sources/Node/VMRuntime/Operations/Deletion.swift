@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Foundation
 import MachineRules
 import NodeContext
@@ -15,6 +16,9 @@ package enum Deletion {
         try await vm.withOperationLock(for: .delete) { () async throws(APIError) in
             guard vm.local == nil else {
                 throw vm.error(.refused, "\(vm.name) is not stopped. Stop it first with: apus vm stop \(vm.name)")
+            }
+            guard vm.stored.machine.unerasedExtents.isEmpty else {
+                throw vm.error(.refused, "The previous disks of \(vm.name) are being erased. Try again later.")
             }
             vm.copies.revision += 1
             do {

@@ -75,13 +75,14 @@ enum DiskConversion {
             size = ThinRoom.first(for: size, used: used)
         }
         let order = RoomOrder.move(machine: vm.name, disks: [disk.name], volume: volume, sizes: [disk.name: size])
-        guard let machine = try await vm.allocator.change(order).machine, let move = machine.moves?[disk.name] else {
+        guard let machine = try await vm.allocator.change(order).machine, let destination = machine.moveLocation(of: disk.name) else {
             throw vm.error(.failed, "Failed to allocate space for disk \(disk.name) of \(vm.name).")
         }
         try vm.update { $0.machine = machine }
         var new = disk
         new.isThin = wasThin ? nil : true
-        let target = try await vm.storage.open(new, in: move.extents)
+        try await vm.storage.format(destination)
+        let target = try await vm.storage.open(new, at: destination)
         try await target.create(temporaryDirectory: vm.configuration.directories.state) { progress.advance(to: $0) }
         progress.endStep(of: disk.byteCount)
         try await target.fill(from: .content(of: source)) { progress.advance(to: UInt64($0 * Double(disk.byteCount))) }

@@ -12,7 +12,7 @@ enum DiskDeletion {
         try await vm.withOperationLock(for: .change, while: "Deleting a disk of \(vm.name)") {
             let machine = try await Snapshots.finishSnapshots(vm)
             try await check(vm, disk: disk)
-            try await vm.storage.revokeAccess(toDetachedDisk: disk, of: machine.definition.id)
+            try await vm.storage.revokeAccess(toDetachedDisk: disk, of: machine)
             try await vm.commit(machine.removingDetachedDisk(disk), completing: Endpoints.deleteDisk.description)
             vm.recordEvent(vm.name, "The detached disk \(disk) of \(vm.name) was deleted.")
             await MemoryImages.freeUnused(vm)

@@ -13,8 +13,9 @@ import VMProcess
 
 /// Moves the disks of a running or stopped VM to another volume.
 ///
-/// The data path copies the disks and mirrors the guest's writes. Between two data paths, ``DiskMirror`` does. When both copies are equal,
-/// one log entry switches each disk to its new location. A node that starts the VM finds complete disks before and after that entry.
+/// The data path copies the disks and mirrors the guest's writes. Between two data paths, or with encryption, ``DiskMirror`` does. When both
+/// copies are equal, one log entry switches each disk to its new location. A node that starts the VM finds complete disks before and after
+/// that entry.
 enum DiskMove {
     static func moveDisks(_ vm: isolated some VMHandle, _ request: MoveDisksRequest) async throws(APIError) {
         try await withDiskMove(vm) { progress in
@@ -83,12 +84,29 @@ enum DiskMove {
             let already = request.isCompacted == true ? " and cannot be compacted further" : ""
             throw vm.error(.refused, "These disks of \(vm.name) are already on \(request.volume)\(already).")
         }
+        try await copyAndCommit(vm, machine, compacting: Set(sizes.keys), completing: Endpoints.moveDisks.description, progress)
+        let saved = sizes.reduce(0) { $0 + before.room(of: $1.key) - $1.value } >> 20
+        vm.recordEvent(
+            vm.name,
+            "\(moves.count == 1 ? "A disk" : "\(moves.count) disks") of \(vm.name) "
+                + (sizes.isEmpty ? "moved to the volume \(request.volume)." : "released \(saved) MiB after compaction."))
+        await clearAwayMoves(vm)
+    }
+
+    /// Copies all allocations that have a move, and switches the VM to their new locations. The caller then calls ``clearAwayMoves(_:)``.
+    ///
+    /// - Parameter compacting: The thin disks of a stopped VM whose images are written again with only their data.
+    static func copyAndCommit(
+        _ vm: isolated some VMHandle, _ machine: VirtualMachine, compacting: Set<String> = [], completing operation: EndpointDescription,
+        _ progress: DiskProgress
+    ) async throws {
         try vm.update { $0.machine = machine }
-        let disks = Set(moves.keys)
+        let disks = Set((machine.moves ?? [:]).keys)
         progress.begin(total: disks.reduce(0) { $0 + machine.room(of: $1) })
         // Whoever ends the machine takes it over, and what is left here is cleared away when he is done.
         var isOvertaken = false
         do {
+            for location in disks.compactMap(machine.moveLocation) { try await vm.storage.format(location) }
             if let local = vm.local {
                 // Whoever looks after the machine meanwhile finds nothing to change.
                 local.noteFollowed(machine)
@@ -101,7 +119,7 @@ enum DiskMove {
                 // Before yielding, so that no cleanup can run while QEMU switches to the mirror.
                 let mirrors = try await toItsEnd { try await beginMirrors(vm, attached, of: machine, local) }
                 defer { for mirror in mirrors { mirror.close() } }
-                let withinPath = attached.subtracting(vm.storage.disksChangingPath(of: machine))
+                let withinPath = attached.subtracting(vm.storage.disksMirroredByQEMU(of: machine))
                 let isCopied: Void? = try await vm.yielding { () async throws in
                     await vm.tools.departures.pausePoint.wait(at: "disks-copying")
                     for mirror in mirrors {
@@ -125,21 +143,15 @@ enum DiskMove {
                 // A mirror of the data path may have failed in the meantime.
                 try await vm.storage.awaitCopies(of: withinPath, machine) { _ in }
             } else {
-                try await vm.copyClosedDisks(disks, of: machine, compacting: Set(sizes.keys), progress)
+                try await vm.copyClosedDisks(disks, of: machine, compacting: compacting, progress)
             }
             try Task.checkCancellation()
-            try await vm.commit(machine.completing(disks), completing: Endpoints.moveDisks.description)
+            try await vm.commit(machine.completing(disks), completing: operation)
         } catch {
             if !isOvertaken { await clearAwayMoves(vm) }
             throw error
         }
         await vm.tools.departures.pausePoint.wait(at: "disks-committed")
-        let saved = sizes.reduce(0) { $0 + before.room(of: $1.key) - $1.value } >> 20
-        vm.recordEvent(
-            vm.name,
-            "\(disks.count == 1 ? "A disk" : "\(disks.count) disks") of \(vm.name) "
-                + (sizes.isEmpty ? "moved to the volume \(request.volume)." : "released \(saved) MiB after compaction."))
-        await clearAwayMoves(vm)
     }
 
     /// How much room thin disks would have that were made today with what they hold; those that have no more are left out.
@@ -178,7 +190,7 @@ enum DiskMove {
 
     /// Ends a move so that thin disks can grow. The space on another data path is freed later, because that path may be stalled.
     static func makeWayForGrowth(_ vm: isolated some VMHandle) async throws {
-        if vm.storage.disksChangingPath(of: vm.stored.machine).isEmpty { return try await endMoves(vm) }
+        if vm.storage.disksMirroredByQEMU(of: vm.stored.machine).isEmpty { return try await endMoves(vm) }
         try await toItsEnd { try await stopCopies(vm) }
     }
 
@@ -199,7 +211,8 @@ enum DiskMove {
             try await vm.storage.endCopies(of: id)
         }
         // Another machine may have that room next.
-        try await vm.storage.awaitEndOfCopies(of: disks.subtracting(vm.storage.disksChangingPath(of: vm.stored.machine)), vm.stored.machine)
+        try await vm.storage.awaitEndOfCopies(
+            of: disks.subtracting(vm.storage.disksMirroredByQEMU(of: vm.stored.machine)), vm.stored.machine)
     }
 
     /// As ``endMoves()``, for moves that are over or were interrupted: by the end of this service, of the machine, or of the node that it was on.
@@ -212,7 +225,7 @@ enum DiskMove {
 
     /// Starts the mirrors of a running VM.
     ///
-    /// - Returns: The mirrors between data paths, which the caller must close. The data path runs the others.
+    /// - Returns: The mirrors of QEMU, which the caller must close. The data path runs the others.
     private static func beginMirrors(
         _ vm: isolated some VMHandle, _ disks: Set<String>, of machine: VirtualMachine, _ local: LocalMachine
     ) async throws -> [DiskMirror] {
@@ -222,12 +235,12 @@ enum DiskMove {
         var mirrors: [DiskMirror] = []
         do {
             for (disk, other) in attachments.other where disks.contains(disk) {
-                guard let current = attachments.current[disk], let move = machine.moves?[disk] else {
+                guard let current = attachments.current[disk], let location = machine.moveLocation(of: disk) else {
                     throw CommandLineError.noAttachment(machine.name, disk: disk)
                 }
                 let size = machine.exportedByteCount(of: disk)
-                let source = DiskMirror.Location(try await vm.storage.bytes(of: machine.extents(of: disk), byteCount: size), current)
-                let destination = DiskMirror.Location(try await vm.storage.bytes(of: move.extents, byteCount: size), other)
+                let source = DiskMirror.Location(try await vm.storage.content(of: machine.location(of: disk), byteCount: size), current)
+                let destination = DiskMirror.Location(try await vm.storage.content(of: location, byteCount: size), other)
                 mirrors.append(try await DiskMirror(of: disk, in: local, from: source, to: destination, logger: vm.logger))
             }
         } catch {
@@ -246,18 +259,18 @@ enum DiskMove {
         }
         let (machine, user) = (vm.stored.machine, local.process.user)
         let images = await vm.registry.state?.images ?? [:]
-        let changesPath = !vm.storage.disksChangingPath(of: machine).isEmpty
+        let isMirrored = !vm.storage.disksMirroredByQEMU(of: machine).isEmpty
         let attachments: StorageAccess.MoveAttachments
         do {
             // QEMU flushes a complete mirror before it switches, and may have to reconnect to both locations for that.
             attachments = try await vm.storage.moveAttachments(of: machine, for: user, images: images, areCopied: false)
-        } catch  where changesPath {
+        } catch  where isMirrored {
             vm.log("cannot open both locations of a disk move", error, .info)
             var current = machine
             current.moves = nil
             attachments = try await vm.storage.moveAttachments(of: current, for: user, images: images, areCopied: false)
         }
         try await local.reopen(disks, of: machine, attachments.current, logger: vm.logger)
-        if changesPath { try await vm.storage.revokeOtherLocations(of: machine, for: user, images: images) }
+        if isMirrored { try await vm.storage.revokeOtherLocations(of: machine, for: user, images: images) }
     }
 }

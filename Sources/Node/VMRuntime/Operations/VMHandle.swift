@@ -164,4 +164,6 @@ package struct DiskCopies {
     package var revision = 0
     /// Writes the parts of a disk move that the data path of a running VM does not copy.
     var detachedDisks: Task<Void, any Error>?
+    /// Overwrites the previous disks of an encrypted VM.
+    var erasure: PlaintextEraser.Attempt?
 }
