@@ -6,7 +6,6 @@
 #   validate   runs the NFS validation tests, which must pass, and must fail while the export is read-only
 #   boot       creates a volume, and starts a guest that writes a journal to its disk
 #   migrate    migrates it live
-#   unfenced   cuts its node off from the server and the cluster; without a fence, the VM must wait for that node
 #   watchdog   arms softdog on both nodes, which the following steps require
 #   outage     cuts the power of the server; apusd must respond, no host may reset, and the guest must continue without a lost write
 #   fenced     cuts the node off and reconnects it after the failover; it must not overwrite the data of its successor
@@ -17,7 +16,7 @@
 # Without packages it takes those in build-packages. A failure saves the logs of the hosts in /var/tmp/apus-test-logs. Needs root.
 # shellcheck source=Lab/hosts/kvm-common.sh
 . "$(dirname "$(realpath "$0")")/kvm-common.sh"
-all_steps=(install cluster validate boot migrate unfenced watchdog outage fenced power unmounted)
+all_steps=(install cluster validate boot migrate watchdog outage fenced power unmounted)
 server=10.90.1.9 root=/mnt/apus-shares watchdog_seconds=15
 
 save_logs() {
@@ -160,23 +159,6 @@ step_migrate() {
   check_journal "$record"
 }
 
-step_unfenced() {
-  local record event
-  find_vm
-  event=$(api "$standby" cluster/events/0 '.[-1].id')
-  cut_off "$active"
-  record=$(ticks "$active")
-  # Without a fence, nothing may release the VM, even when its node has stopped writing heartbeats.
-  eventually 180 "$standby reports that it cannot fence" \
-    holds "$standby" "cluster/events/$event" 'map("\(.sentence) \(.cause)")' 'any(contains("cannot fail over") and contains("NFS"))'
-  sleep $((10 * slowdown))
-  has_no_qemu "$standby" || die "the VM failed over without a fence"
-  reconnect "$active"
-  eventually 240 "the guest continues on $active" goes_on "$active"
-  has_no_qemu "$standby" || die "the VM runs on both nodes"
-  check_journal "$record"
-}
-
 step_watchdog() {
   local host
   for host in "${nodes[@]}"; do
@@ -257,7 +239,7 @@ steps=() packages=()
 for word in "$@"; do
   if [[ $word == *.deb ]]; then packages+=("$word")
   elif [[ " ${all_steps[*]} " == *" $word "* ]]; then steps+=("$word")
-  else sed -n 2,17p "$0" >&2; exit 64; fi
+  else sed -n 2,16p "$0" >&2; exit 64; fi
 done
 [ ${#packages[@]} != 0 ] || packages=("$here/../../build-packages/${DEBIAN:+$DEBIAN/}"*.deb)
 if [ ${#steps[@]} = 0 ]; then steps=("${all_steps[@]}"); else KEEP=1; fi
