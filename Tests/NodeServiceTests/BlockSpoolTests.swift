@@ -131,7 +131,7 @@ struct BlockSpoolTests {
     @Test("An older receiver reports no level, so it gets no checkpoints")
     func olderReceiver() throws {
         let reply = try JSONDecoder().decode(ReplicaReply.self, from: Data(#"{"ready":{}}"#.utf8))
-        let isBare = if case .ready(nil, nil, nil, nil) = reply { true } else { false }
+        let isBare = if case .ready(nil, nil, nil, nil, nil) = reply { true } else { false }
         #expect(isBare)
     }
 }
