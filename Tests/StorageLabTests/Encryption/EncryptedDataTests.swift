@@ -31,7 +31,13 @@ struct EncryptedDataTests {
             var content = ["root": "base.img", "thin": "base.img", "blank": "zero.img"]
             try await expectDisks(of: "web", content, shell)
             try await shell.refuse("apus vm backup web $PWD/refused", with: "--plaintext")
-            try await shell.refuse("apus vm set web encrypted=no", with: "apus vm decrypt web")
+            var edited = try await shell.client.machine(VMName("web")).machine.definition
+            edited.isEncrypted = false
+            let refusal = await #expect(throws: APIError.self) { [edited] in
+                try await shell.client.call(
+                    Endpoints.changeMachine, edited.name, body: ChangeMachineRequest(definition: edited, basis: nil))
+            }
+            #expect(refusal?.message.contains("apus vm decrypt web") == true)
 
             try await shell.run("apus backup add nightly web --to nas --no-verify; apus vm backup web")
             let original = content
