@@ -168,9 +168,9 @@ package actor FailoverCoordinator {
         for (name, reason) in duties.toLeaveOff.sorted(by: { $0.key < $1.key }) { await leaveOff(name, because: reason, state) }
         // Those that were left off are owned by somebody, too.
         guard let state = await log.stateToLead() else { return }
-        let orphans = FailoverDuties(in: state, at: clock.wallTime).orphans
-        guard !orphans.isEmpty else { return }
-        let owners = NewOwners(of: orphans, in: state, on: await facts(state))
+        let due = FailoverDuties(in: state, at: clock.wallTime)
+        guard !due.orphans.isEmpty else { return }
+        let owners = NewOwners(of: due.orphans, waiting: due.waiting, in: state, on: await facts(state))
         for batch in owners.changes {
             await withTaskGroup(of: Void.self) { group in
                 for change in batch { group.addTask { await self.order(change) } }

@@ -110,6 +110,22 @@ struct NFSRulesTests {
         #expect(FailoverDuties(in: state, at: Self.now).orphans.count == 2 && state.leases == nil)
     }
 
+    @Test("A VM on NFS that waits for the fence keeps its memory against a VM with a lower priority")
+    func priority() throws {
+        var (state, policy) = (try Self.cluster(), MachinePolicy())
+        policy.priority = .high
+        try run([.setPolicy(machine: Self.database, policy: policy)], &state)
+        state = try Self.partlyFenced(state)
+        let duties = FailoverDuties(in: state, at: Self.now)
+        func reassigned(freeMiB: Int, waiting: [ClusterMachine]) -> [VMName] {
+            let facts = NodeFacts.sample("node1", freeMiB: freeMiB, disks: [StateFixture.dataDisk, Self.disk])
+            return NewOwners(of: duties.orphans, waiting: waiting, in: state, on: [Self.one: facts]).changes.joined().map(\.machine)
+        }
+        #expect(reassigned(freeMiB: 900, waiting: duties.waiting) == [])
+        #expect(reassigned(freeMiB: 900, waiting: []) == [Self.web])
+        #expect(reassigned(freeMiB: 4_096, waiting: duties.waiting) == [Self.web])
+    }
+
     @Test("A partial fence ends when the node returns, and does not count for its next failure")
     func laterLoss() throws {
         var state = try Self.partlyFenced(Self.cluster())

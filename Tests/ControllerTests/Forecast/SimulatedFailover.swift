@@ -12,8 +12,7 @@ import SeededRandom
 
 /// Cuts the power of a node of a ``DegradedCluster``, and runs the real failover coordinator on a random survivor.
 actor SimulatedFailover: LeaderLog, FailoverOnlyNodes, FencingDevices, StorageHeartbeats {
-    private static let timeLimit = Duration.seconds(90)
-
+    private var timeLimit = Duration.seconds(90)
     private let clock = TestClock()
     private let distort: @Sendable (inout NodeFacts) -> Void
     private var cluster: DegradedCluster
@@ -48,6 +47,9 @@ actor SimulatedFailover: LeaderLog, FailoverOnlyNodes, FencingDevices, StorageHe
             await coordinator.fence(victim)
             if cluster.state.nodes[victim]?.presence == .lost { clock.advance(by: .seconds(10)) }
         }
+        // A partly fenced node is still lost at the time limit, and some of its VMs fail over.
+        timeLimit = clock.now + .seconds(10)
+        _ = await coordinator.takeLostNodes(cluster.state, ring: partition)
         await coordinator.reassign()
         return cluster
     }
@@ -59,7 +61,7 @@ actor SimulatedFailover: LeaderLog, FailoverOnlyNodes, FencingDevices, StorageHe
         try apply(command, at: CommandPlace(index: index, time: clock.wallTime, proposer: leader), to: &cluster.state)
     }
 
-    func stateToLead() -> ClusterState? { clock.now < Self.timeLimit ? cluster.state : nil }
+    func stateToLead() -> ClusterState? { clock.now < timeLimit ? cluster.state : nil }
     var ring: [NodeID] { cluster.state.nodes.values.filter { $0.presence == .up }.map(\.id) }
 
     func submit(_ command: ClusterCommand) -> OrderOutcome {

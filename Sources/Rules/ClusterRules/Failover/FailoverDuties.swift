@@ -9,6 +9,8 @@ public struct FailoverDuties: Hashable, Sendable {
     public var toLeaveOff: [VMName: String]
     /// The other machines of fenced nodes: each is to get a new owner.
     public var orphans: [ClusterMachine]
+    /// The VMs of partly fenced nodes that wait for the full fence. Those that will stay off are marked as stopped.
+    public var waiting: [ClusterMachine] = []
 
     public init(in state: ClusterState, at now: WallTime) {
         (toLeaveOff, orphans) = ([:], [])
@@ -28,6 +30,9 @@ public struct FailoverDuties: Hashable, Sendable {
                 orphans.append(machine)
             }
         }
+        guard !orphans.isEmpty, state.nodes.values.contains(where: { $0.isPartlyFenced == true }) else { return }
+        waiting = state.machines.values.filter { fenced.contains($0.owner) && !isOrphan($0) }.sorted { $0.name < $1.name }
+        for index in waiting.indices where waiting[index].reasonToStayOff(at: now) != nil { waiting[index].desired = .stopped }
     }
 }
 
@@ -51,10 +56,13 @@ public struct NewOwners: Hashable, Sendable {
     /// Machines that no node can take, each with a sentence.
     public var left: [VMName: String]
 
-    /// - Parameter nodes: What each node that takes machines can offer.
-    public init(of orphans: [ClusterMachine], in state: ClusterState, on nodes: [NodeID: NodeFacts]) {
-        let placement = state.failoverPlacement(of: orphans, on: nodes, beside: state.machines.values)
+    /// - Parameters:
+    ///   - waiting: ``FailoverDuties/waiting``. They get no owner yet, but VMs with a lower priority must not take their memory.
+    ///   - nodes: What each node that takes machines can offer.
+    public init(of orphans: [ClusterMachine], waiting: [ClusterMachine] = [], in state: ClusterState, on nodes: [NodeID: NodeFacts]) {
+        let placement = state.failoverPlacement(of: orphans + waiting, on: nodes, beside: state.machines.values)
         left = placement.left
+        for vm in waiting { left[vm.name] = nil }
         let ranks = Dictionary(grouping: orphans.filter { $0.epoch < .max }, by: \.rank).sorted { $0.key < $1.key }
         changes = ranks.map { _, alike in
             alike.compactMap { machine in
