@@ -32,6 +32,7 @@ struct DirectoryTests {
             try await scenario.configureInShell()
             try await scenario.rejectBadSettings()
             try await scenario.checkSignIns()
+            try await scenario.checkSecondName()
             try await scenario.checkManyUsers()
             try await scenario.hang()
             try await scenario.changeAccounts()
@@ -176,6 +177,18 @@ private struct DirectoryScenario {
         try await expectRejection(of: dora, because: "not found")
         try await signIn("doris")
         try await expectRejection(of: dora, because: "not valid")
+    }
+
+    /// An account with the name of another account as its second name must not replace that account's user.
+    func checkSecondName() async throws {
+        let session = try await signIn("alice")
+        try await directory.rename("dora", to: "dora", "alice")
+        #expect(try await stage.postSignIn("dora", password: LabDirectory.userPassword).status == 403)
+        try await apus("user directory test dora", succeeds: false, prints: "Several accounts match alice")
+        #expect(try await stage.get("users", with: session).status == 200)
+        try await directory.rename("dora", to: "dora", "zed")
+        try await signIn("zed", as: "dora")
+        try await directory.rename("dora", to: "dora")
     }
 
     /// More users than one search of a check requests.

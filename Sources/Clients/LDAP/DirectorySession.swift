@@ -45,12 +45,13 @@ public struct DirectorySession: Sendable {
 
     /// Finds the account for a login; nil if there is none.
     public func account(for login: DirectoryLogin) async throws(LDAPError) -> DirectoryAccount? {
-        for filter in try await schema.filters(for: login) {
-            let entries = try await findAccounts(filter)
-            guard entries.count <= 1 else { throw .ambiguousUser(login.name.rawValue) }
-            if let entry = entries.first { return try await account(from: entry) }
+        guard let entry = try await findEntry(for: login) else { return nil }
+        let account = try await self.account(from: entry)
+        // An account can have several names. The name of its user must be unique too, or it would replace the user of another account.
+        if let name = DirectoryLogin(account.name), name != login, try await findEntry(for: name)?.dn != entry.dn {
+            throw .ambiguousUser(name.name.rawValue)
         }
-        return nil
+        return account
     }
 
     /// Looks up accounts by their IDs. The result omits accounts that do not exist, and has an error for those that cannot be read.
@@ -75,6 +76,15 @@ public struct DirectorySession: Sendable {
     }
 
     private var userFilter: [LDAPFilter] { settings.userFilter.map { [LDAPFilter(text: $0)] } ?? [] }
+
+    private func findEntry(for login: DirectoryLogin) async throws(LDAPError) -> LDAPEntry? {
+        for filter in try await schema.filters(for: login) {
+            let entries = try await findAccounts(filter)
+            guard entries.count <= 1 else { throw .ambiguousUser(login.name.rawValue) }
+            if let entry = entries.first { return entry }
+        }
+        return nil
+    }
 
     private func findAccounts(_ filter: LDAPFilter) async throws(LDAPError) -> [LDAPEntry] {
         try await connection.search(LDAPSearch(below: settings.baseDN, .all([filter] + userFilter), attributes: schema.accountAttributes))

@@ -75,9 +75,9 @@ struct LabDirectory: Sendable {
         }
     }
 
-    /// Changes the name with which a user signs in. The DN stays.
-    func rename(_ user: String, to name: String) async throws {
-        try await replace(kind == .samba ? "sAMAccountName" : "uid", of: user, with: [name])
+    /// Changes the names with which a user signs in. Only OpenLDAP allows several. The DN stays.
+    func rename(_ user: String, to names: String...) async throws {
+        try await replace(kind == .samba ? "sAMAccountName" : "uid", of: user, with: names)
     }
 
     func delete(_ name: String) async throws { try await modify("dn: \(dn(name))\nchangetype: delete") }
