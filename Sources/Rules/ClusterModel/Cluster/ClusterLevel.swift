@@ -62,6 +62,8 @@ extension ClusterState {
     public static let consoleLevel = 23
     /// From here on volumes can be on NFS shares.
     public static let nfsLevel = 24
+    /// From this level on, users can sign in with directory accounts.
+    public static let directoryLevel = 24
     /// From here on VMs can be encrypted.
     public static let encryptionLevel = 24
     /// How many extents a volume of this cluster can hold.

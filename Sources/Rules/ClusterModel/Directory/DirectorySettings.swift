@@ -157,8 +157,3 @@ public struct DirectoryServer: Hashable, Sendable, CustomStringConvertible {
     /// The URL, with its port.
     public var description: String { "\(usesStartTLS ? "ldap" : "ldaps")://\(host.contains(":") ? "[\(host)]" : host):\(port)" }
 }
-
-extension ClusterState {
-    /// From this level on, users can sign in with directory accounts.
-    public static let directoryLevel = 24
-}
