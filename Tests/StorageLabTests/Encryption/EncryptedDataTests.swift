@@ -33,10 +33,8 @@ struct EncryptedDataTests {
             try await shell.refuse("apus vm backup web $PWD/refused", with: "--plaintext")
             var edited = try await shell.client.machine(VMName("web")).machine.definition
             edited.isEncrypted = false
-            let refusal = await #expect(throws: APIError.self) { [edited] in
-                try await shell.client.call(
-                    Endpoints.changeMachine, edited.name, body: ChangeMachineRequest(definition: edited, basis: nil))
-            }
+            let change = ChangeMachineRequest(definition: edited, basis: nil)
+            let refusal = await #expect(throws: APIError.self) { try await shell.client.changeMachine(change.definition.name, change) }
             #expect(refusal?.message.contains("apus vm decrypt web") == true)
 
             try await shell.run("apus backup add nightly web --to nas --no-verify; apus vm backup web")
