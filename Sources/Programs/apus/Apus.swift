@@ -51,6 +51,7 @@ struct Apus: AsyncParsableCommand {
             UserCommand.self,
             DiskCommand.self,
             VolumeCommand.self,
+            EncryptionCommand.self,
             ImageCommand.self,
             ReportCommand.self,
             SupportCommand.self,

@@ -87,6 +87,7 @@ struct RestoreBackup: RemoteCommand {
     @Flag(help: "Replace the disks of the existing VM, and keep them as a deleted VM.") var inPlace = false
     @Flag(help: "Do not ask for confirmation of --in-place.") var yes = false
     @Flag(help: "Restore the disks completely, and do not start the VM.") var stopped = false
+    @Flag(help: "Encrypt the new VM, even if the original was not encrypted.") var encrypted = false
     @Option(help: ArgumentHelp("Restore this file or directory of the guest. Can be repeated.", valueName: "path")) var files: [String] = []
     @Option(help: ArgumentHelp("An empty directory on the node for the restored files.", valueName: "directory"), completion: .directory)
     var to: String?
@@ -99,6 +100,9 @@ struct RestoreBackup: RemoteCommand {
 
     func validate() throws {
         if inPlace, new != nil || !files.isEmpty { throw ValidationError("--in-place cannot be combined with --as or --files.") }
+        if encrypted, inPlace || !files.isEmpty {
+            throw ValidationError("--encrypted applies to a new VM, so it cannot be combined with --in-place or --files.")
+        }
         guard files.isEmpty == (to == nil) else { throw ValidationError("--files and --to must be used together.") }
         if files.isEmpty, fileSystem != nil { throw ValidationError("--file-system requires --files.") }
         if !files.isEmpty, new != nil || volume != nil || stopped {
@@ -113,6 +117,7 @@ struct RestoreBackup: RemoteCommand {
         if let to { return try await copyFiles(of: selected, to: try connection.pathOnNode(to), client) }
         var choice = RestoreBackupRequest(machine: selected.machine, name: name, volume: volume, start: !stopped)
         choice.id = selected.id
+        choice.isEncrypted = encrypted ? true : nil
         let request = choice
         if detach.isSet { return try show(detached: await client.start(Endpoints.restoreBackup, body: request)) }
         let status = try await CreateMachine.showingProgress(of: name, asking: client) {

@@ -15,7 +15,7 @@ struct BackUpCluster: RemoteCommand {
 
             SECRETS
             The file contains password and token hashes, webhook secrets, mail server passwords and cloud-init data. Only its owner can \
-            read it. It does not contain the cluster's private keys, Ceph keys or the passwords of fence devices.
+            read it. It does not contain the cluster's private keys, encryption keys, Ceph keys or the passwords of fence devices.
 
             SCHEDULE
             Back up daily, and store the file outside the nodes and the SAN. An existing file is replaced atomically. For example, add \

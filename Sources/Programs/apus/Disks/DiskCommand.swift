@@ -32,7 +32,7 @@ struct DiskCommand: AsyncParsableCommand {
             """,
         subcommands: [
             List.self, ShowDisk.self, Initialize.self, AddVolume.self, SetVolume.self, GrowVolume.self, DrainVolume.self, ResumeVolume.self,
-            RemoveVolume.self,
+            RemoveVolume.self, SetVolumeEncryption.self,
         ])
 
     struct List: RemoteCommand {
@@ -73,6 +73,8 @@ struct DiskCommand: AsyncParsableCommand {
                 guard let pending = disk.pendingDiscardByteCount else { continue }
                 text += "\n\nApus is returning \(Units.bytes(pending)) of free space on \(label(disk)) to Ceph."
             }
+            let encrypted = disks.filter { $0.requiresEncryption == true }.map(label)
+            if !encrypted.isEmpty { text += "\n\nVolumes that require encryption: " + encrypted.joined(separator: ", ") }
             let deleted = disks.reduce(0) { $0 + ($1.deletedByteCount ?? 0) }
             guard deleted > 0 else { return text }
             return text + "\n\nDeleted VMs use another \(Units.bytes(deleted)). This space is reclaimed automatically when it is needed. "

@@ -50,6 +50,7 @@ struct ShowDisk: RemoteCommand {
             "Size:     ": disk.byteCount == 0 ? nil : Units.bytes(disk.byteCount), "Free:     ": disk.freeByteCount.map(Units.bytes),
             "Backend:  ": disk.backend?.description ?? "LUN \(disk.lun), \(disk.vendor) \(disk.product)",
             "Monitors: ": disk.backend?.monitors?.joined(separator: " "), "User:     ": disk.backend?.user,
+            "Policy:   ": disk.requiresEncryption == true ? "encryption required" : nil,
         ]
         let lines = fields.compactMap { name, value in value.map { name + $0 } }
         try show(disk) { lines.joined(separator: "\n") + (disk.byteCount == 0 ? "" : "\n\n" + DiskCommand.List.extentText([disk])) }

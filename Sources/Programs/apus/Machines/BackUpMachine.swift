@@ -34,11 +34,13 @@ struct BackUpMachine: RemoteCommand {
         completion: .directory) var folder: String?
     @Option(help: "Use only this backup plan.", transform: BackupPlanName.parse) var plan: BackupPlanName?
     @Flag(help: "Cancel the running backup of this VM, even if another user started it.") var cancel = false
+    @Flag(help: "Allow unencrypted image files for an encrypted VM.") var plaintext = false
     @OptionGroup var detach: DetachOption
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
         if cancel, folder != nil { throw ValidationError("--cancel cannot be combined with a directory.") }
+        if plaintext, folder == nil { throw ValidationError("--plaintext requires a directory.") }
         if plan != nil, cancel || folder != nil { throw ValidationError("--plan cannot be combined with --cancel or a directory.") }
     }
 
@@ -57,7 +59,8 @@ struct BackUpMachine: RemoteCommand {
             }
             return try show(["backedUp": name.rawValue]) { "\(name) was backed up. See: apus backup list \(name)" }
         }
-        let request = BackupRequest(folder: try connection.pathOnNode(folder))
+        var request = BackupRequest(folder: try connection.pathOnNode(folder))
+        request.allowsPlaintext = plaintext ? true : nil
         if detach.isSet { return try show(detached: await client.start(Endpoints.backUpMachine, name, body: request)) }
         let backup = try await OrderProgress.showing(note, ending: "the backup", by: end) {
             try await client.call(Endpoints.backUpMachine, name, body: request)

@@ -38,11 +38,13 @@ struct CreateMachine: RemoteCommand {
     var image: [String] = []
     @Option(help: ArgumentHelp("The volume for the disks. (default: the volume with the most free space)", valueName: "label"))
     var volume: String?
+    @Flag(help: "Encrypt the VM, like `encrypted: true` in the definition.") var encrypted = false
     @OptionGroup var detach: DetachOption
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let definition = try Self.definition(from: file, mayLackSizes: !image.isEmpty)
+        var definition = try Self.definition(from: file, mayLackSizes: !image.isEmpty)
+        if encrypted { definition.isEncrypted = true }
         var request = CreateMachineRequest(definition: definition, volume: volume)
         for word in image {
             // A file's name may have an equals sign, too.

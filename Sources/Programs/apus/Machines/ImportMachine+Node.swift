@@ -68,6 +68,9 @@ extension ImportMachine {
         if thin, preview.definition.disks.contains(where: { $0.isThin != true }) {
             throw CommandFailure(message: "The node does not support --thin. Update it, or omit this option.")
         }
+        if encrypted, preview.definition.isEncrypted != true {
+            throw CommandFailure(message: "The node does not support --encrypted. Update it, or omit this option.")
+        }
         let findings = preview.findings ?? preview.warnings.map { ImportFinding(.changed, $0) }
         let machine = ImportedMachine(
             definition: preview.definition, images: preview.images, findings: findings, hardware: preview.hardware)

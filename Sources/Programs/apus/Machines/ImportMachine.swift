@@ -65,6 +65,7 @@ struct ImportMachine: RemoteCommand {
     @Option(help: ArgumentHelp("The volume for the disks. (default: the volume with the most free space)", valueName: "label"))
     var volume: String?
     @Flag(help: "Create thin disks, which use space as data is written and support snapshots.") var thin = false
+    @Flag(help: "Encrypt the VM with the current key of the cluster.") var encrypted = false
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
@@ -75,6 +76,10 @@ struct ImportMachine: RemoteCommand {
             Console.progress(
                 "The guest needs virtio drivers. Other devices require a cluster with configuration level \(ClusterState.hardwareLevel).\n")
             (command.diskBus, command.adapterModel) = (.virtio, .virtio)
+        }
+        // The node would reject the VM only after its disks have been staged.
+        if encrypted, !dryRun, try await client.call(Endpoints.encryptionStatus).keys.isEmpty {
+            throw CommandFailure(message: EncryptionCommand.noKeyText)
         }
         try await command.importVM(at: level, asking: client)
     }
@@ -219,7 +224,7 @@ struct ImportMachine: RemoteCommand {
         (request.isWarm, request.name, request.memoryMiB, request.vcpus) = (warm, name, memory, vcpus)
         (request.firmware, request.diskBus, request.adapterModel) = (firmware, diskBus, adapterModel)
         (request.secureBoot, request.tpm, request.isThin) = (secureBoot, tpm, thin ? true : nil)
-        (request.bridges, request.volume) = ([:], volume)
+        (request.bridges, request.volume, request.isEncrypted) = ([:], volume, encrypted ? true : nil)
         for word in bridge {
             // The name of a network may have an equals sign; that of a bridge has none.
             let end = word.lastIndex(of: "=")

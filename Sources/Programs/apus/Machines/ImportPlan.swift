@@ -21,6 +21,7 @@ struct ImportPlan {
         var pairs: [(String, String?)] = [
             ("VM", definition.name.rawValue), ("From", path), ("Memory", Units.mebibytes(definition.memoryMiB)),
             ("vCPUs", "\(definition.vcpus), \(definition.cpuModel)"), ("Firmware", firmware),
+            ("Encryption", definition.isEncrypted == true ? "LUKS" : nil),
         ]
         for disk in definition.disks {
             let size = disk.byteCount > 0 ? Units.bytes(disk.byteCount) + ", " : ""

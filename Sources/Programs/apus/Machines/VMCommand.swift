@@ -21,7 +21,7 @@ struct VMCommand: AsyncParsableCommand {
             RestartMachine.self, ResetMachine.self, PauseMachine.self, ResumeMachine.self, SaveMachine.self,
             SetMachine.self, EditMachine.self, SwitchToVirtio.self,
             RenameMachine.self, CloneMachine.self, DeployTemplate.self, BackUpMachine.self, MoveDisks.self, ConvertDisks.self,
-            DeleteDisk.self, CancelRemoval.self,
+            EncryptVM.self, DecryptVM.self, DeleteDisk.self, CancelRemoval.self,
             SnapshotCommand.self,
             MigrateMachine.self, MoveMachine.self,
             Delete.self,
@@ -145,6 +145,7 @@ struct VMCommand: AsyncParsableCommand {
                     firmware(definition.firmware) + definition.securitySuffix
                         + (definition.hasOldKeys ? " (trusts only Microsoft's 2011 keys)" : "")
                 ),
+                ("Encryption", status.machine.encryptionText),
                 ("Guest OS", definition.guest.map { _ in "Windows" }),
                 ("Clock", definition.clock.map { $0 == .local ? "the node's local time" : "UTC" }),
                 ("Cloud-init", definition.cloudInit.map(firstStart)),

@@ -1,0 +1,37 @@
+import ClusterModel
+import DurableFiles
+import Foundation
+
+/// A file with a cluster key. It has no trailing newline, because `cryptsetup` and QEMU use the whole file as the passphrase.
+enum KeyFile {
+    /// Generates a key and saves it durably in a new file that only its owner can read.
+    static func create(at path: String) throws(CommandFailure) -> Secret {
+        var generator = SystemRandomNumberGenerator()
+        let digits = (0..<32).map { _ in String(format: "%02x", generator.next() as UInt8) }.joined()
+        let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else {
+            let reason = errno == EEXIST ? "it already exists and may contain another key" : String(cString: strerror(errno))
+            throw CommandFailure(message: "Cannot create \(path): \(reason). Specify another file.")
+        }
+        let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+        do {
+            try file.write(contentsOf: Data(digits.utf8))
+            try file.synchronize()
+            try DurableFile.synchronize(folder: DurableFile.folder(of: path))
+        } catch {
+            unlink(path)
+            throw CommandFailure(message: "Failed to save the key in \(path), so no key was added: \(error)")
+        }
+        return Secret(digits)
+    }
+
+    /// Reads a key. It ignores surrounding white space, which editors and password managers add.
+    static func read(_ path: String) throws -> Secret {
+        let text = String(decoding: try InputFile.contents(of: path, upTo: 4_096), as: UTF8.self)
+        let key = Secret(text.trimmingCharacters(in: .whitespacesAndNewlines))
+        if let problem = EncryptionKey.problem(of: key) {
+            throw CommandFailure(message: "\(path == "-" ? "Standard input" : path) does not contain a key. \(problem)")
+        }
+        return key
+    }
+}
