@@ -31,6 +31,19 @@ struct PlanTests {
         #expect(stepCounts == [1, 0, 2])
     }
 
+    @Test("An omitted field keeps the encryption, and a changed one names the command that converts the VM")
+    func encryption() throws {
+        var cluster = try ModelCluster("{name: safe, memory: 1G, encrypted: true}\n--- {name: plain, memory: 1G}")
+        #expect(try cluster.apply("{name: safe, memory: 1G}\n--- {name: plain, memory: 1G, encrypted: false}") == [])
+        #expect(try cluster.apply("{name: safe, memory: 2G}").count == 1)
+        #expect(cluster.export.contains("encrypted: true"))
+        #expect(try cluster.apply(cluster.export) == [])
+        #expect(cluster.problems("{name: safe, memory: 2G, encrypted: false}").joined().contains("apus vm decrypt safe"))
+        #expect(cluster.problems("{name: plain, memory: 1G, encrypted: true}").joined().contains("apus vm encrypt plain"))
+        cluster.inventory.hasEncryptionKey = false
+        #expect(cluster.problems("{name: new, memory: 1G, encrypted: true}").joined().contains("apus encryption key create"))
+    }
+
     @Test("Plans share the S3 settings of their repository, and a document without settings keeps them")
     func s3Settings() throws {
         var cluster = try ModelCluster(Self.s3Plan + Self.bucketPlan("other", "keep: 3d"))

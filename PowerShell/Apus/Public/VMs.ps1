@@ -80,6 +80,8 @@ function New-ApusVM {
         [Parameter(ParameterSetName = 'Definition')] [object] $Image,
         # Allocates the whole disk. By default, the disk is thin, which checkpoints require.
         [Parameter(ParameterSetName = 'Definition')] [switch] $Fixed,
+        # Encrypts the VM. The cluster needs an encryption key.
+        [Parameter(ParameterSetName = 'Definition')] [switch] $Encrypted,
         # The firmware: 1 for BIOS, or 2 for UEFI.
         [Parameter(ParameterSetName = 'Definition')] [ValidateSet(1, 2)] [int] $Generation,
         # Further fields of a VM definition. They replace those of the other parameters.
@@ -121,6 +123,7 @@ function New-ApusVM {
                 firmware = ($null, 'bios', 'uefi')[$Generation]
                 image = if ("$Image".StartsWith('/')) { $Image } else { ConvertTo-Name $Image }
             }
+            if ($Encrypted) { $vmDocument.encrypted = $true }
             if ($Image -or $diskMiB) {
                 $vmDocument.disks = @(@{ name = 'system'; thin = -not $Fixed; size = if ($diskMiB) { "$diskMiB MiB" } else { $null } })
             }

@@ -19,6 +19,8 @@ public struct ClusterInventory: Sendable {
     public var images: [ImageName: UInt64] = [:]
     /// The labels of the volumes.
     public var volumes: Set<String> = []
+    /// Whether the cluster can encrypt new VMs; nil if that is unknown.
+    public var hasEncryptionKey: Bool?
 
     /// Creates an empty inventory.
     public init() {}

@@ -17,6 +17,9 @@ extension Planner {
         if inventory.deletedVMs.contains(target.definition.id) {
             reject(source, "uuid", "A deleted VM has this UUID. Undelete it with `apus vm restore NAME`, or omit uuid to create a new VM.")
         }
+        if target.definition.isEncrypted == true, inventory.hasEncryptionKey == false {
+            reject(source, "encrypted", "The cluster has no encryption key. Create one with: apus encryption key create --output FILE")
+        }
         if let volume = target.desired.volume, !inventory.volumes.contains(volume) {
             reject(source, "volume", "There is no volume with this label. See: apus disk list")
         }
@@ -37,6 +40,11 @@ extension Planner {
         let (new, old, source) = (target.definition, status.latestDefinition, target.source)
         if new.name != old.name, target.staysOn {
             reject(source, "name", "This UUID belongs to \(old.name), which must be stopped to be renamed. To create a new VM, omit uuid.")
+        }
+        if (new.isEncrypted == true) != (old.isEncrypted == true) {
+            let (state, command) =
+                old.isEncrypted == true ? ("encrypted", "apus vm decrypt \(old.name)") : ("not encrypted", "apus vm encrypt \(old.name)")
+            reject(source, "encrypted", "\(old.name) is \(state). Omit the field, or convert the VM: \(command)")
         }
         for (index, disk) in new.disks.enumerated() {
             guard let existing = status.disk(named: disk.name) else {

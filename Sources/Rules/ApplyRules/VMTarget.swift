@@ -51,6 +51,7 @@ extension VMDefinition {
         id = old.id
         if !source.has("template") { isTemplate = old.isTemplate }
         hotAdded = old.hotAdded
+        if !source.has("encrypted") { isEncrypted = old.isEncrypted }
         if !source.has("machine") { machineType = old.machineType }
         resolvePCILayout(default: old.pciLayout)
         // The owner keeps the bridge unless the request names the other layout.

@@ -37,6 +37,9 @@ extension RequestScope {
         if let sight = caller.sight {
             inventory.networks = try await node.call(Endpoints.networks).filter { $0.machines.contains(where: sight.sees) }.map(\.network)
         }
+        if manifest.vms.contains(where: { $0.definition?.isEncrypted == true }) {
+            inventory.hasEncryptionKey = try await !node.call(Endpoints.encryptionStatus).keys.isEmpty
+        }
         // Listing the volumes reads every LUN.
         guard manifest.vms.contains(where: { $0.volume != nil }) else { return }
         for disk in try await list(Endpoints.disks) {
