@@ -34,6 +34,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     case cephDisk = "ceph-disk"
     case localDisk = "local-disk"
     case localDirectory = "local-directory"
+    case encryptedDisk = "encrypted-disk"
     case replication
     case siteMove = "site-move-8G"
     case siteFailover = "site-failover"
@@ -66,7 +67,7 @@ enum Benchmark: String, CaseIterable, Sendable {
             case .devicePause: PairPlan(pairs: 20, pairsPerBoot: 10)
             case .drain: PairPlan(pairs: 6, pairsPerBoot: 6)
             case .guestLoad: PairPlan(pairs: 24, pairsPerBoot: 6)
-            case .cephDisk, .localDisk, .localDirectory: PairPlan(pairs: 12, pairsPerBoot: 4)
+            case .cephDisk, .localDisk, .localDirectory, .encryptedDisk: PairPlan(pairs: 12, pairsPerBoot: 4)
             case .failoverHeld, .failoverTaken, .failoverUnderLoad: PairPlan(pairs: 9, pairsPerBoot: 9)
             default: PairPlan(pairs: 9, pairsPerBoot: 3)
             }
@@ -76,7 +77,9 @@ enum Benchmark: String, CaseIterable, Sendable {
     /// What it is compared with runs in a lab of its own.
     var needsVirsh: Bool {
         switch self {
-        case .control, .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .guestLoad, .cephDisk, .localDisk, .localDirectory: true
+        case .control, .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .guestLoad, .cephDisk, .localDisk, .localDirectory,
+            .encryptedDisk:
+            true
         default: false
         }
     }
@@ -95,7 +98,7 @@ enum Benchmark: String, CaseIterable, Sendable {
         case .hyperconvergedFailover: .hyperconverged
         case .cephDisk: .cephVMs
         case .localDisk: .localVMs
-        case .localDirectory: .directoryVMs
+        case .localDirectory, .encryptedDisk: .directoryVMs
         case .replication, .siteMove, .siteFailover, .thinSiteFailover, .linkCuts, .ageDuringBackup: .sites
         case .siteLatency, .largeDisk, .largeData: .largeDisks
         case .simulateRate, .whatIf: .rules
@@ -235,7 +238,7 @@ struct Bench: Sendable {
         case .liveQueues: try await liveMigration(benchmark, GuestShape(memoryMiB: 512, dirty: nil, queues: 2))
         case .liveAdapters: try await adapterGap(benchmark)
         case .devicePause: try await devicePause(benchmark)
-        case .guestLoad, .cephDisk, .localDisk, .localDirectory: try await guestLoad(benchmark)
+        case .guestLoad, .cephDisk, .localDisk, .localDirectory, .encryptedDisk: try await guestLoad(benchmark)
         case .quick: try await quickMigration(benchmark)
         case .drain: try await drain(benchmark)
         case .serviceMemory: try await serviceMemory(benchmark)

@@ -3,11 +3,12 @@ import Lab
 extension Bench {
     /// Network and disk rates of the same guest under Apus and under libvirt. One guest is paused while the other is measured.
     func guestLoad(_ benchmark: Benchmark) async throws -> [Row] {
-        let virsh = try requireVirsh(benchmark)
-        let guest = GuestShape(memoryMiB: 512, dirty: nil, servesLoad: true)
+        let isEncrypted = benchmark == .encryptedDisk
+        let virsh = isEncrypted ? try await requireVirsh(benchmark).withLUKSDisk() : try requireVirsh(benchmark)
+        let guest = GuestShape(memoryMiB: 512, dirty: nil, servesLoad: true, isEncrypted: isEncrypted)
         let storage = apus.lab.description.storage
-        let metrics = LoadMetric.all(on: storage, diskGoal: .ratioAtLeast(benchmark == .localDirectory ? 0.95 : 0.8))
-        let prefix = benchmark == .localDirectory ? "directory" : storage.hasSAN ? "guest" : "\(storage)"
+        let metrics = LoadMetric.all(on: storage, diskGoal: .ratioAtLeast(benchmark.stage == .directoryVMs ? 0.95 : 0.8))
+        let prefix = isEncrypted ? "encrypted" : benchmark == .localDirectory ? "directory" : storage.hasSAN ? "guest" : "\(storage)"
         func rates(_ side: some Side) async throws -> [String: Double] {
             let command =
                 [side.lab.tools.client, "load", GuestShape.address, "--seconds", "0.2"] + metrics.flatMap { ["--only", $0.key] }

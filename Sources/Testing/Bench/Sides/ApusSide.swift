@@ -49,7 +49,12 @@ struct ApusSide: Side {
 
     func boot(_ shape: GuestShape) async throws {
         let client = try client("n1")
-        let definition = try definition(GuestShape.name, shape)
+        var definition = try definition(GuestShape.name, shape)
+        if shape.isEncrypted {
+            let key = AddEncryptionKeyRequest(key: Secret(GuestShape.diskKey), isCurrent: true)
+            _ = try await client.call(Endpoints.addEncryptionKey, body: key)
+            definition.isEncrypted = true
+        }
         _ = try await client.createMachine(CreateMachineRequest(definition: definition))
         _ = try await client.startMachine(definition.name)
         let console = GuestConsole(try lab.node("n1").runtimeFolder + "/machines/\(GuestShape.name)/serial.log")

@@ -11,6 +11,8 @@ struct GuestShape: Sendable {
     var adapterModel = AdapterModel.virtio
     /// Whether the guest serves `apus-lab-client load`.
     var servesLoad = false
+    /// Whether Apus encrypts the disk. For libvirt, use ``VirshSide/withLUKSDisk()``.
+    var isEncrypted = false
     /// The downtime that both tools may cause. The default is QEMU's and Apus's.
     var maxDowntimeMilliseconds = 300
     /// Kernel options that make the guest write to its disks.
@@ -36,4 +38,6 @@ struct GuestShape: Sendable {
     static let cpuModel = "Nehalem"
     static let machineType = "pc-q35-7.2"
     static let diskMiB = 64
+    /// The key of an encrypted disk, which holds only test data.
+    static let diskKey = String(repeating: "be", count: 32)
 }

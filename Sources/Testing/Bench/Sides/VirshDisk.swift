@@ -4,7 +4,7 @@ import Lab
 /// The disk of libvirt's guest on the storage of a lab. It has no cache, like the disks of Apus.
 struct VirshDisk: Sendable {
     struct Secret {
-        /// The `usage` element of the secret.
+        /// The elements that identify the secret.
         var usage: String
         var base64: String
     }
@@ -43,14 +43,32 @@ struct VirshDisk: Sendable {
             secret = nil
             source = "<source file='\(path)'/>"
         }
-        let isFile = lab.description.storage == .local
-        element = """
-            <disk type='\(isFile ? "file" : "network")' device='disk' model='virtio-non-transitional'>
-              <driver name='qemu' type='raw' cache='none'\(isFile ? " io='native'" : "")/>
-              \(source)
-              <target dev='vda' bus='virtio'/>
-              <address type='pci' bus='1' slot='8'/>
-            </disk>
-            """
+        element = Self.element(source: source, isFile: lab.description.storage == .local)
+    }
+
+    /// Creates a preallocated file with the LUKS format and the cipher that Apus uses.
+    init(creatingLUKSFileIn lab: Lab) async throws {
+        let (node, path, id) = (try lab.node("n1"), lab.localVolumePath(GuestShape.name + "-luks"), UUID().uuidString.lowercased())
+        try Data(GuestShape.diskKey.utf8).write(to: URL(filePath: node.runtimeFolder + "/luks.key"))
+        try await node.member.check(["fallocate", "--length", "\(GuestShape.diskMiB + 2)M", path])
+        let options = "-q --type luks1 -c aes-xts-plain64 -s 512 -h sha256 --pbkdf-force-iterations 1000 --align-payload 4096"
+        try await node.member.check(
+            ["cryptsetup", "luksFormat"] + options.split(separator: " ").map(String.init) + [path, "/run/apus/luks.key"])
+        secret = Secret(
+            usage: "<uuid>\(id)</uuid><usage type='volume'><volume>\(path)</volume></usage>",
+            base64: Data(GuestShape.diskKey.utf8).base64EncodedString())
+        let encryption = "<encryption format='luks'><secret type='passphrase' uuid='\(id)'/></encryption>"
+        element = Self.element(source: "<source file='\(path)'>\(encryption)</source>", isFile: true)
+    }
+
+    private static func element(source: String, isFile: Bool) -> String {
+        """
+        <disk type='\(isFile ? "file" : "network")' device='disk' model='virtio-non-transitional'>
+          <driver name='qemu' type='raw' cache='none'\(isFile ? " io='native'" : "")/>
+          \(source)
+          <target dev='vda' bus='virtio'/>
+          <address type='pci' bus='1' slot='8'/>
+        </disk>
+        """
     }
 }

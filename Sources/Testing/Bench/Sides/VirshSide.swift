@@ -17,7 +17,7 @@ struct VirshSide: Side {
     let lab: Lab
     private let hypervisor: Hypervisor
     private let guest: LabGuest
-    private let disk: VirshDisk
+    private var disk: VirshDisk
     private let daemons: [RunningCommand]
     private var usesTLS = false
     /// A delay at the start of each measured migration, for the control that must come out behind.
@@ -69,6 +69,14 @@ struct VirshSide: Side {
     var encrypted: VirshSide {
         var side = self
         side.usesTLS = true
+        return side
+    }
+
+    /// Returns this side with an encrypted disk. The lab must have local storage, whose disk needs no other secret.
+    func withLUKSDisk() async throws -> VirshSide {
+        var side = self
+        side.disk = try await VirshDisk(creatingLUKSFileIn: lab)
+        if let secret = side.disk.secret { try await Self.define(secret, in: lab) }
         return side
     }
 
