@@ -38,19 +38,25 @@ public struct LabVolumes: Sendable {
     }
 
     /// Writes a disk or one of its snapshots to a sparse raw file, as the guest sees it.
-    public func export(_ extents: [Extent], isThin: Bool = false, snapshot: SnapshotName? = nil, to path: String) async throws(LabError) {
+    ///
+    /// - Parameter keyFile: The recovery key, if the extents are a LUKS container.
+    public func export(
+        _ extents: [Extent], isThin: Bool = false, snapshot: SnapshotName? = nil, keyFile: String? = nil, to path: String
+    ) async throws(LabError) {
         let descriptor = try writeDescriptor(of: extents)
-        var options = "driver=\(isThin ? "qcow2" : "raw"),file.driver=vmdk,file.file.filename=\(descriptor)"
+        let (luks, stored) = keyFile == nil ? ("", "file") : (",file.driver=luks,file.key-secret=key", "file.file")
+        var options = "driver=\(isThin ? "qcow2" : "raw")\(luks),\(stored).driver=vmdk,\(stored).file.filename=\(descriptor)"
         // A descriptor can only name files, so these options override its entries.
         for (index, extent) in extents.enumerated() {
             guard let name = cephImage(of: extent)?.split(separator: "/") else { continue }
             let ceph = try lab.ceph()
             let settings = ["driver=rbd", "pool=\(name[0])", "image=\(name[1])", "user=\(ceph.user)", "conf=\(ceph.configFile)"]
-            options += settings.map { ",file.extents.\(index).\($0)" }.joined()
+            options += settings.map { ",\(stored).extents.\(index).\($0)" }.joined()
         }
         let inStorageNetwork = ["nsenter", "--target", "\(try lab.keeper(.san).process())", "--net"]
         let selection = snapshot.map { ["-l", "snapshot.name=\($0)"] } ?? []
-        let command = ["qemu-img", "convert", "-U", "--image-opts"] + selection + [options, path]
+        let secret: [String] = keyFile.map { ["--object", "secret,id=key,file=\($0)"] } ?? []
+        let command = ["qemu-img", "convert", "-U", "--image-opts"] + secret + selection + [options, path]
         try await Command.check(inStorageNetwork + command, shown: command, seconds: 300)
         try Files.remove(descriptor)
     }

@@ -33,6 +33,8 @@ final class OperationStorm {
     var vms: [VMModel] = []
     var images: [String: Presence] = [:]
     var backups: [Backup] = []
+    /// The encryption keys of the first site.
+    var rotatedKeys: [EncryptionKeyID] = []
     /// The label of a third volume, which operations add and remove.
     var extraVolume: String?
     /// The total growth of the volumes.
@@ -96,6 +98,7 @@ final class OperationStorm {
         try await lab.makeVolume(lun: 3, label: "csv2")
         try await sites.dr.apus("site set hq --volume csv1=csv1 --volume csv2=csv1")
         for label in Self.volumes { volumeIDs[label] = try await volume(label)?.id }
+        try await createKeys()
         try await connectSourceHost()
         let bmcs = settings.storage == .nfs ? try await startBMCs() : []
         defer { for bmc in bmcs { bmc.terminate() } }
@@ -165,7 +168,8 @@ final class OperationStorm {
             let vm = addVM("vm\(round)-\(vms.count)", disks: DiskModel(image: image))
             let bus: DiskBus? = vms.count == 3 ? generator.pick([DiskBus.sata, DiskBus.pvscsi]) : nil
             let file = try definition(of: "\(vm)", isThin: vms.count != 2, emulatedBus: bus)
-            try await require("vm create \(file) --image \(image)")
+            let isEncrypted = settings.includes("encrypt") && generator.chance(500)
+            try await require("vm create \(file) --image \(image)\(isEncrypted ? " --encrypted" : "")")
             vm.presence.wasCreated = true
         }
         for vm in vms.filter({ !$0.isRunning }).shuffled(using: &generator).dropFirst(vms.count - 2) {

@@ -24,7 +24,7 @@ struct StormOperation {
         (self.name, self.isLong, self.isApplicable, self.run) = (name, isLong, isApplicable, run)
     }
 
-    static let onVMs = power + disks + snapshots + copies + maintenance + onBackends + onCeph
+    static let onVMs = power + disks + encryption + snapshots + copies + maintenance + onBackends + onCeph
     static let all = onVMs + onImages
 
     static let onImages: [Self] = [
@@ -171,7 +171,7 @@ struct StormOperation {
         },
         Self("file-backup", isLong: true) { call in
             let directory = "\(call.storm.directory)/backup\(call.id)"
-            try await call.apus("vm backup \(call.vm) \(directory)")
+            try await call.apus("vm backup \(call.vm) \(directory) --plaintext")
             call.afterRound { try call.verifyFileBackup(in: directory) }
         },
         Self("backup", isLong: true) { call in

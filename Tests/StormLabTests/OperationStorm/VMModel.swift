@@ -103,6 +103,7 @@ final class VMModel: CustomStringConvertible {
         let machine = new.machine
         if machine.isIncomplete == true { return "is incomplete" }
         if machine.moves != nil { return "has an unfinished disk move" }
+        if machine.erasure != nil { return "has an unfinished erasure" }
         if machine.origin != nil { return "has an unfinished restore" }
         if ![.running, .stopped].contains(new.state), new.isPausedByUser != true { return "is \(new.state)" }
         if isRunning, new.state != .running, !effects.contains(.stops) { return "is \(new.state) without a request" }
