@@ -5,6 +5,7 @@ import { isOn, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { listed } from '../words/numbers.js'
+import { encryptionActions } from './encryption.js'
 
 /**
  * Snapshots, backups, and where the disks of a machine lie.
@@ -22,9 +23,10 @@ export function copyActions(machine, session) {
     { label: 'Back up…', run: () => backUp(name, session), reason: refusal(session, 'operator') ?? hasNone },
     { label: 'Restore from backup…', to: pageOf('machines', name, 'restore'), reason: refusal(session, 'administrator') },
     { label: 'Restore files…', to: pageOf('machines', name, 'restore-files'), reason: refusal(session, 'administrator') },
-    { label: 'Export to files…', run: () => exportToFiles(name), reason: refusal(session, 'administrator') ?? hasNone },
+    { label: 'Export to files…', run: () => exportToFiles(name, Boolean(machine.machine.encryption)), reason: refusal(session, 'administrator') ?? hasNone },
     { label: 'Move disks…', to: pageOf('machines', name, 'move-disks'), reason: refusal(session, 'operator') ?? hasNone },
     { label: 'Convert disks…', to: pageOf('machines', name, 'convert-disks'), reason: refusal(session, 'operator') ?? hasNone },
+    ...encryptionActions(machine, session),
   ]
 }
 
@@ -117,12 +119,13 @@ async function backUp(name, session) {
   })
 }
 
-/** @param {string} machine */
-function exportToFiles(machine) {
+/** @param {string} machine @param {boolean} isEncrypted */
+function exportToFiles(machine, isEncrypted) {
   ask({
     title: `Export ${machine} to files?`, yes: 'Export', field: { label: 'Target directory (absolute path)' },
     text: 'The owner node writes the VM definition and a raw image of each disk. Use a mounted share, because the images can fill the system disk.',
-    submit: ({ text: folder }, callbacks) =>
-      order(`Backing up ${machine} to ${folder}`, 'POST', route('machines', machine, 'backup'), { folder }, callbacks),
+    choice: isEncrypted ? { label: 'Write the images of this encrypted VM unencrypted' } : undefined,
+    submit: ({ text: folder, isChecked }, callbacks) =>
+      order(`Backing up ${machine} to ${folder}`, 'POST', route('machines', machine, 'backup'), { folder, allowsPlaintext: isChecked || undefined }, callbacks),
   })
 }

@@ -13,6 +13,7 @@
  * @property {boolean} isWarm
  * @property {string} volume
  * @property {boolean} isThin
+ * @property {boolean} [isEncrypted]
  * @property {Map<string, string>} bridges the destination of each source network
  * @property {Map<string, ImportOverrides>} overrides by the address of the source
  */
@@ -36,6 +37,7 @@ export function importRequest(form, source) {
   const { name, memoryGiB, firmware, secureBoot, tpm, diskBus, adapterModel } = form.overrides.get(source) ?? {}
   return {
     source, isWarm: form.kind === 'host' && form.isWarm, volume: form.volume || undefined, isThin: form.isThin || undefined,
+    ...form.isEncrypted && { isEncrypted: true },
     bridges: Object.fromEntries([...form.bridges].filter(([, bridge]) => bridge)),
     name: name || undefined, memoryMiB: memoryGiB ? Math.round(Number(memoryGiB) * 1024) : undefined,
     firmware: firmware || undefined, diskBus: diskBus || undefined, adapterModel: adapterModel || undefined,

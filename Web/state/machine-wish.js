@@ -10,7 +10,7 @@ import { notesOf } from './tags.js'
 export const firstWish = {
   system: 'linux', name: '', memory: 2, vcpus: 2, cpuModel: 'best', machineType: '', firmware: 'bios', vnc: true, isWindows: false, restarts: true, volume: '',
   image: '', cdrom: '', description: '', tags: '', cloudInit: emptyCloudInit, isTemplate: false, boot: /** @type {string[]} */ ([]), maxMemory: '', maxVcpus: '',
-  secureBoot: false, tpm: false,
+  secureBoot: false, tpm: false, isEncrypted: false,
   disks: /** @type {{ name: string, size: number, isThin: boolean, bus?: DiskBus }[]} */ ([{ name: 'system', size: 20, isThin: true }]),
   interfaces: [newAdapter('lan', '')],
 }
@@ -82,7 +82,7 @@ export const definitionOf = (wish, { bridges, machineTypes }) => ({
   cdroms: wish.cdrom ? [{ image: wish.cdrom }] : undefined,
   cloudInit: wish.image ? cloudInitOf(wish.isWindows ? withoutAccount(wish.cloudInit) : wish.cloudInit, wish.interfaces) : undefined, isTemplate: wish.isTemplate || undefined,
   boot: wish.boot.some(device => bootDevicesOf(wish).includes(device)) ? wish.boot.filter(device => bootDevicesOf(wish).includes(device)) : undefined,
-  guest: wish.isWindows ? 'windows' : undefined, ...notesOf(wish),
+  guest: wish.isWindows ? 'windows' : undefined, ...notesOf(wish), ...wish.isEncrypted && { isEncrypted: true },
   ...wish.firmware === 'uefi' && securityChange(wish, { firmware: { uefi: {} }, guest: wish.isWindows ? 'windows' : undefined }),
 })
 

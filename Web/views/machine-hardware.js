@@ -44,7 +44,7 @@ export function MachineHardware({ machine }) {
 const fact = (label, value) => value && together(h('dt', label), h('dd', value))
 
 /** @param {{ machine: VMStatus, isComplete?: boolean }} props isComplete: adds the settings that the summary omits */
-export function System({ machine: { machine: { definition }, generationID, hasEnlargedQueues }, isComplete }) {
+export function System({ machine: { machine: { definition, encryption, erasure }, generationID, hasEnlargedQueues }, isComplete }) {
   const { name, guest, boot, maxVCPUs, maxMemoryMiB } = definition
   const { secureBoot, tpm } = securityOf(definition)
   return h('section',
@@ -54,6 +54,7 @@ export function System({ machine: { machine: { definition }, generationID, hasEn
       fact('Firmware', firmwareOf({ ...definition, secureBoot: false, tpm: false })),
       fact('Secure Boot', secureBoot ? 'Enabled' : 'Disabled'),
       fact('TPM', tpm ? 'TPM 2.0' : 'None'),
+      fact('Encryption', encryption && `LUKS, key ${encryption.key}${erasure ? '. The previous data is being erased.' : ''}`),
       isComplete && together(
         fact('Memory', mebibytes(definition.memoryMiB)),
         fact('vCPUs', String(definition.vcpus)),

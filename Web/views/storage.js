@@ -1,4 +1,5 @@
 import { addVolume, quorumActions } from '../actions/cluster.js'
+import { toggleVolumePolicy } from '../actions/encryption.js'
 import { addImage } from '../actions/images.js'
 import { addShare } from '../actions/shares.js'
 import { backendActions, removeVolume, resumeVolume } from '../actions/volumes.js'
@@ -15,6 +16,7 @@ import { refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { bytes, counted, outOf, percent } from '../words/numbers.js'
 import { ahead } from '../words/times.js'
+import { ClusterKeys } from './encryption-keys.js'
 import { Images } from './images.js'
 import { History } from './load-history.js'
 import { Shares } from './shares.js'
@@ -44,6 +46,7 @@ export function Storage({ volume }) {
     })),
     h(Images, { mayRemove: isAdministrator }),
     h(Shares, { mayChange: isAdministrator }),
+    h(ClusterKeys, { mayChange: isAdministrator }),
     h('section',
       h('h2.subhead', 'Disks'),
       disks.length === 0 ? h('p.quiet', 'No disks were found.') : h('table',
@@ -85,6 +88,7 @@ const VolumeSection = ({ volume: { label, disk, usedPart, largestFree }, nodes, 
   h('header',
     h('h2', label),
     disk.volumeState === 'draining' && h('p', 'Draining: accepts no new VMs'),
+    disk.requiresEncryption && h('p', 'Encryption required'),
     disk.volumeState === 'unused' && h('p', 'Not used by this cluster'),
     h('p', `${outOf(bytes(disk.byteCount * usedPart), bytes(disk.byteCount))} used, ${percent(usedPart)}`,
       fullAt && `. Full ${ahead(fullAt)} at the current growth rate`),
@@ -110,6 +114,9 @@ function VolumeButtons({ label, disk }) {
   return h('p.row.after',
     isUsed && !unreadableName(disk) && together(link('Grow', 'grow'), link('Drain', 'drain')),
     isUsed && disk.backend?.kind === 'ceph' && link('Edit', 'ceph'),
+    isUsed && !unreadableName(disk) && h('button.button.is-slim', {
+      onClick: () => toggleVolumePolicy(label, disk), 'aria-label': `${disk.requiresEncryption ? 'Allow unencrypted VMs' : 'Require encryption'} on ${label}`,
+    }, disk.requiresEncryption ? 'Allow unencrypted VMs…' : 'Require encryption…'),
     disk.volumeState === 'draining'
       && h('button.button.is-slim', { onClick: () => resumeVolume(label, disk), 'aria-label': `Resume ${label}` }, 'Resume'),
     h('button.button.is-slim', { onClick: () => removeVolume(label, disk), 'aria-label': `Remove volume ${label}` }, 'Remove volume…'))

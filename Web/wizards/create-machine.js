@@ -23,6 +23,7 @@ import { nextName, unusedImageName } from '../words/names.js'
 import { bytes, counted, listed } from '../words/numbers.js'
 import { sizeText } from '../words/quantities.js'
 import { CloudInitFields, withPasswordHash } from './cloud-init.js'
+import { EncryptionField } from './encryption-field.js'
 import { ImageFields } from './image-fields.js'
 import { Hardware, nameProblem } from './machine-hardware.js'
 import { NodeField } from './node-field.js'
@@ -123,6 +124,7 @@ export function CreateMachine() {
           wish.isWindows && wish.cdrom && !wish.image && h('p', 'Windows Setup starts only if you press a key in the display when it asks.'),
           h('div.creation-options',
             cluster.nodes.size > 1 && h('div.fields', h(NodeField, { value: after.node, set: node => setAfter({ ...after, node }) })),
+            h(EncryptionField, { isOn: wish.isEncrypted, set: isEncrypted => set({ isEncrypted }), volume: wish.volume }),
             h(CheckField, { label: 'Create as a template', isOn: wish.isTemplate, set: isTemplate => set({ isTemplate }) }),
             !wish.isTemplate && option('starts', 'Start after creation'),
             !wish.isTemplate && after.starts && wish.vnc && option('opensDisplay', 'Open the display')),

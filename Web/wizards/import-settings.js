@@ -5,6 +5,7 @@ import { sourceNetworks } from '../state/import-form.js'
 import { useCluster } from '../state/store.js'
 import { busLabels, modelLabels } from '../words/device-models.js'
 import { inImportWizard } from '../words/imports.js'
+import { EncryptionField } from './encryption-field.js'
 import { nameProblem } from './machine-hardware.js'
 import { VolumeField } from './volume-field.js'
 import { Problem } from './wizard.js'
@@ -24,6 +25,7 @@ export function ImportSettings({ form, set, entries, destinations }) {
     h(CheckField, {
       label: 'Thin disks', hint: 'Thin disks use space as data is written, and support snapshots.', isOn: form.isThin, set: isThin => set({ isThin }),
     }),
+    h(EncryptionField, { isOn: Boolean(form.isEncrypted), set: isEncrypted => set({ isEncrypted }), volume: form.volume }),
     networks.length > 0 && together(
       h('h3', 'Network mapping'),
       h('p', options.length ? 'Select a destination for each source network.' : 'No network is available on all nodes. Create a network first.'),

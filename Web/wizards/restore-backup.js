@@ -14,6 +14,7 @@ import { backupTime, shortID } from '../words/backups.js'
 import { bytes } from '../words/numbers.js'
 import { clock } from '../words/times.js'
 import { BackupBrowser } from './backup-browser.js'
+import { EncryptionField } from './encryption-field.js'
 import { nameProblem } from './machine-hardware.js'
 import { VolumeField } from './volume-field.js'
 import { Close, Problem, Wizard } from './wizard.js'
@@ -42,6 +43,7 @@ export function RestoreVM({ name, id }) {
   const [chosenStart, setStart] = useState(/** @type {boolean | undefined} */ (undefined))
   const [error, setError] = useState('')
   const [isInPlace, setInPlace] = useState(false)
+  const [isEncrypted, setEncrypted] = useState(false)
   const [confirmation, setConfirmation] = useState('')
   // A restore in place powers the VM off, so it starts the VM again by default, as the CLI does.
   const start = chosenStart ?? isInPlace
@@ -53,7 +55,8 @@ export function RestoreVM({ name, id }) {
     const request = { id: backup.id, volume: volume || undefined, start }
     const callbacks = { refused: setError, accepted: () => go(pageOf('machines')), again: restorePage(name, 'restore', backup) }
     return isInPlace ? order(`Restoring ${name} in place`, 'POST', route('machines', name, 'backups', 'restore'), request, callbacks)
-      : order(`Restoring ${name} from a backup`, 'POST', route('cluster', 'backups', 'restore'), { ...request, machine: name, name: newName }, callbacks)
+      : order(`Restoring ${name} from a backup`, 'POST', route('cluster', 'backups', 'restore'),
+        { ...request, machine: name, name: newName, isEncrypted: isEncrypted || undefined }, callbacks)
   })
   return h(Wizard, { title: name, cancel: returnPage(name, cluster), steps: [{
     title: isInPlace ? 'Restore in place' : 'Restore as a new VM', word: 'Restore VM', next: restore,
@@ -74,6 +77,7 @@ export function RestoreVM({ name, id }) {
           label: 'Start the VM immediately', isOn: start, set: setStart,
           hint: start ? 'The VM gets thin disks, which are restored while it runs.' : 'Otherwise the disks are copied first and the VM stays stopped.',
         })),
+        !isInPlace && !cluster.machines.get(name)?.machine.encryption && h(EncryptionField, { isOn: isEncrypted, set: setEncrypted, volume }),
         start && !isInPlace && cluster.machines.has(name)
           && h('p.after', `The restored guest can have the same host name and static IP addresses as ${name}.`),
         isInPlace ? h(WarningList, { warnings: [
