@@ -86,7 +86,7 @@ struct AdmissionTests {
         case .snapshot: "Create, delete or revert a snapshot"
         case .clone: "Clone"
         case .backUp: "Back up"
-        case .moveDisks: "Move disks"
+        case .moveDisks: "Move, encrypt or decrypt disks"
         case .convertDisks: "Convert disks"
         case .delete: "Delete"
         case .control: "Pause, resume or reset"
