@@ -51,10 +51,8 @@ export function literalsIn(source, isSwift) {
     while (at < source.length && !source.startsWith(quote, at)) {
       if (isSwift ? source.startsWith('\\(', at) : quote === '`' && source.startsWith('${', at)) {
         at += 2
-        // An interpolation that selects one of two subcommands stands for the first one.
-        const subcommand = /apus [a-z]+ $/.test(text) && /^\w+ \? "([a-z-]+)" : "[a-z-]+"\)/.exec(source.slice(at, at + 80))?.[1]
         readCode(true)
-        text += subcommand || interpolation
+        text += interpolation
       } else if (source[at] !== '\\') text += source[at++]
       else {
         const [escape, character] = /^\\(?:\n *|([^]))/.exec(source.slice(at, at + 80))
@@ -104,7 +102,7 @@ export const recommendedCommands = () => [...filesIn('Sources'), ...filesIn('Web
   if (!source.includes('apus ')) return []
   return literalsIn(source, file.endsWith('.swift')).filter(({ text }) => !keyLabel.test(text)).flatMap(({ text, offset }) => {
     const before = source.slice(Math.max(0, offset - 60), offset)
-    const isHelp = /(abstract:|discussion:|help:|ArgumentHelp\()\s*$/.test(before) || file.endsWith('/VMSettings.swift')
+    const isHelp = /(abstract:|discussion:|help:|ArgumentHelp\()\s*$/.test(before)
     if (/usage:\s*$/.test(before)) return []
     const withoutShell = text.replace(/\$\([^)]*\)/g, interpolation).replace(/ \\\n */g, ' ')
     return commandsIn(withoutShell).map(({ command, isQuoted }) => {

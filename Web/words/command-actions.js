@@ -97,8 +97,6 @@ export const commandActions = [
   ['vm convert-disks *', 'Convert disks…', 'machines/*/convert-disks'],
   ['vm encrypt *', 'Encrypt…', 'machines/*'],
   ['vm decrypt *', 'Decrypt…', 'machines/*'],
-  ['vm encrypt', 'Encrypt…', 'machines'],
-  ['vm decrypt', 'Decrypt…', 'machines'],
   ['vm set * template=no', 'Convert to VM…', 'machines/*'],
   ['vm set * template=yes', 'Convert to template…', 'machines/*'],
   ['vm set * (?:owners|failures|priority|drain|drainDowntime)=\\S*', 'High availability…', 'machines/*/policy'],

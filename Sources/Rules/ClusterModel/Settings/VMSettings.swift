@@ -72,7 +72,7 @@ package enum VMSettings {
         .init("disks", "Disks", .opaque(\.disks[unless: []], .section, "list"), applies: .ifPossible, "Disks, in boot order."),
         .init(
             "encrypted", "Encrypted", .optional(\.isEncrypted, .boolean, nilMeans: false), json: "isEncrypted", level: 24, applies: .never,
-            "Whether the disks, saved memory and firmware state are encrypted. To change it, run `apus vm encrypt` or `apus vm decrypt`."),
+            "Whether the data of the VM is encrypted at rest. To change it, run `apus vm encrypt NAME` or `apus vm decrypt NAME`."),
         .init(
             "cdrom", "CD-ROM drives", .list(\.cdroms, .drive), json: "cdroms", level: 4, applies: .ifPossible,
             "CD-ROM drives, each with an image from the library or empty."),
