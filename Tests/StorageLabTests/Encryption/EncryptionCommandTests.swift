@@ -31,7 +31,7 @@ struct EncryptionCommandTests {
         try await ShellLab.with(csvGiB: 2) { shell in
             try await shell.run(
                 """
-                apus node evict n2 --force; apus encryption key create --output prod.key
+                apus encryption key create --output prod.key; apus node evict n2
                 echo '{name: db, memory: 32 MiB, firmware: { kernel: \(try await StepGuest.kernel(in: shell.lab)) },
                   disks: [{name: root, size: 8 MiB}, {name: data, size: 8 MiB, thin: true}]}' >db.yaml
                 apus vm create db.yaml --encrypted; apus vm start db
@@ -46,8 +46,7 @@ struct EncryptionCommandTests {
             #expect(last.step > first.step)
             try await expectNoSecrets(of: "db", shell)
 
-            try await shell.run(
-                "apus vm stop db; apus cluster backup saved.json; apus node evict n2 --force; apus cluster destroy lab --yes")
+            try await shell.run("apus vm stop db; apus cluster backup saved.json; apus cluster destroy lab --yes")
             try await shell.run("apus cluster create new --nodes n1 --skip-validation --from-backup saved.json --former-nodes-are-off")
             try await shell.refuse("apus vm start db", with: "apus encryption key import")
             #expect(try await shell.run("{ cat prod.key; echo; } | apus encryption key import -").contains("used by 1 VM."))
