@@ -129,7 +129,11 @@ private struct EverydayPass {
     func shutdownAndStartOrder() async throws {
         // The guest has no agent, so `db` does not become ready.
         try await run("apus vm set db ready=agent; apus cluster shutdown --yes")
-        #expect(shell.lab.nodes.flatMap { $0.member.processes(named: "qemu-system-x86_64") }.isEmpty)
+        // A standby check can run a QEMU without a guest at any time.
+        for name in ["db", "app"] {
+            let id = try await status(name).machine.definition.id
+            #expect(shell.lab.nodes.flatMap { $0.processes(of: id) }.isEmpty, "\(name)")
+        }
         try await run("apus node resume n1; apus node resume n2")
         for _ in 0..<4 { try await guest.nextLine() }
         let waiting = try await status("app")
