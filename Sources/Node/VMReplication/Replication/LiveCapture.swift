@@ -61,7 +61,9 @@ actor LiveCapture {
 
     private func whenIdle<Value: Sendable>(_ body: @Sendable () async throws -> Value) async throws -> Value {
         try await vm.whenIdle {
-            guard await vm.controller.local === local, local.machine.replicatedDisks == machine.replicatedDisks else {
+            guard await vm.controller.local === local, local.machine.replicatedDisks == machine.replicatedDisks,
+                local.machine.encryption == machine.encryption
+            else {
                 throw CycleInterruption.operation
             }
             // After a memory transfer, the disks are inactive, and an export would activate them.

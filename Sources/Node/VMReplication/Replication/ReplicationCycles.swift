@@ -79,7 +79,7 @@ struct ReplicationCycles: Sendable {
         defer { meter.begin(nil) }
         let space = SpoolSpace(
             environment: vm.controller.environment, storage: vm.controller.storage, volumes: machine.disks,
-            isEncrypted: machine.encryption != nil,
+            isEncrypted: !machine.encryptionKeyIDs.isEmpty,
             content: "the changed blocks of \(machine.name), which writes faster than its changes can be sent",
             remedy: "increase the bandwidth")
         let transfer = BlockTransfer(of: machine, to: upload, space: space, meter: meter, takeBulkSlot: takeBulkSlot)

@@ -45,7 +45,9 @@ enum PlaintextEraser {
         switch attempt.result {
         case nil: break
         case .failure: if attempt.retryTime <= vm.clock.now { start(vm) }
-        case .success: try await vm.ifFree(for: .step) { try await vm.suspendingReplica { try await release(vm, extents) } }
+        case .success:
+            guard vm.stored.machine.moves == nil else { return }
+            try await vm.ifFree(for: .step) { try await vm.suspendingReplica { try await release(vm, extents) } }
         }
     }
 
@@ -93,7 +95,8 @@ enum PlaintextEraser {
     private static func release(_ vm: isolated some VMHandle, _ extents: [Extent]) async throws {
         try await vm.refreshStored()
         var machine = vm.stored.machine
-        guard machine.extentsToErase == extents else { return }
+        // Tidying would also free the other location of a disk move, which QEMU can still use.
+        guard machine.extentsToErase == extents, machine.moves == nil else { return }
         try await requireOwnership(vm, of: extents)
         machine.erasure?.isDone = true
         try await vm.commit(machine)
