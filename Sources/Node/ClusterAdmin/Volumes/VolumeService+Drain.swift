@@ -116,7 +116,7 @@ extension VolumeService {
         }
         let progress = DiskProgress()
         progress.begin(total: source.reduce(0) { $0 + $1.byteCount })
-        try await storage.bytes(of: target).copy(storage.bytes(of: source), isBlank: false) { progress.advance(to: $0) }
+        try await storage.copyRaw(source, to: target) { progress.advance(to: $0) }
         try await registry.settle(.changeVolume(change: .commitTransfer(id: id)), requestedBy: nil) { $0.transfer(id)?.isCommitted == true }
         if let committed = await registry.state?.transfer(id) { try await end(committed) }
     }

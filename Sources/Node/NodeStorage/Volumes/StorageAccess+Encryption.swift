@@ -18,7 +18,7 @@ extension StorageAccess {
     package func content(
         of location: DiskLocation, byteCount: UInt64? = nil, through filter: DiskFilter = { $0 }
     ) async throws -> any ImageBytes {
-        let stored = filter(try await bytes(of: location.extents, byteCount: byteCount.map { $0 + location.headerByteCount }))
+        let stored = filter(try await rawBytes(of: location.extents, byteCount: byteCount.map { $0 + location.headerByteCount }))
         guard let encryption = location.encryption else { return stored }
         return LUKSBytes(in: stored, passphrase: try await passphrase(for: encryption).exposed)
     }
@@ -31,13 +31,13 @@ extension StorageAccess {
         let key = try await key(for: encryption)
         // The second key slot lets standard tools open the container with the key file.
         try await LUKSHeader.write(
-            to: filter(bytes(of: location.extents)), passphrases: [key.passphrase(for: encryption).exposed, key.secret.exposed])
+            to: filter(rawBytes(of: location.extents)), passphrases: [key.passphrase(for: encryption).exposed, key.secret.exposed])
     }
 
     /// Whether an allocation is encrypted and was never formatted.
     package func lacksHeader(_ location: DiskLocation) async throws -> Bool {
         guard location.encryption != nil else { return false }
-        return try await !LUKSHeader.isPresent(in: bytes(of: location.extents))
+        return try await !LUKSHeader.isPresent(in: rawBytes(of: location.extents))
     }
 
     /// The passphrase of a VM's containers. QEMU and the helpers receive it instead of the cluster key.

@@ -22,11 +22,6 @@ extension StorageAccess {
         GuestDisk(in: try await content(of: location, through: filter), isThin: disk.isThin == true, byteCount: disk.byteCount)
     }
 
-    /// Opens an unencrypted disk in other extents.
-    package func open(_ disk: VMDisk, in extents: [Extent], through filter: DiskFilter = { $0 }) async throws -> GuestDisk {
-        GuestDisk(in: filter(try await bytes(of: extents)), isThin: disk.isThin == true, byteCount: disk.byteCount)
-    }
-
     /// Opens the image of a thin disk, for its snapshots and its metadata.
     package func openImage(of disk: String, in machine: VirtualMachine, through filter: DiskFilter = { $0 }) async throws -> ThinImage {
         guard machine.storedDisk(disk)?.isThin == true else {
@@ -37,6 +32,6 @@ extension StorageAccess {
 
     /// Opens unencrypted extents as an image, such as the metadata of a disk that is being converted.
     package func openImage(in extents: [Extent], through filter: DiskFilter = { $0 }) async throws -> ThinImage {
-        ThinImage(in: filter(try await bytes(of: extents)))
+        ThinImage(in: filter(try await rawBytes(of: extents)))
     }
 }

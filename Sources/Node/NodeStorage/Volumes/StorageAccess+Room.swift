@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import DataPath
+import DiskImages
 import Foundation
 import Logging
 import NodeContext
@@ -164,12 +165,12 @@ extension StorageAccess {
         }
     }
 
-    /// A disk of a machine, or any other room, by its bytes.
+    /// Opens extents as they are stored. It is internal, because the data of a VM must pass ``content(of:byteCount:through:)``.
     ///
     /// The space is not reused while the result or a copy of it exists, so do not keep it after the operation.
     ///
     /// - Parameter byteCount: nil for all that the extents have.
-    package func bytes(of extents: [Extent], byteCount: UInt64? = nil) async throws -> StoredBytes {
+    func rawBytes(of extents: [Extent], byteCount: UInt64? = nil) async throws -> StoredBytes {
         guard let export = DataPathExport(extents, byteCount: byteCount) else {
             throw APIError(.failed, "The extents are on different shared disks.", node: name)
         }
@@ -177,6 +178,11 @@ extension StorageAccess {
         var disk = try await volume(export.disk, covering: extents).disk.patient
         disk.transport = ExtentTransport(base: disk.transport, handle: try await leases.open(extents))
         return StoredBytes(disk: disk, export: export)
+    }
+
+    /// Durably copies extents as they are stored. Encrypted data keeps its LUKS header, so the copy needs no key.
+    package func copyRaw(_ source: [Extent], to target: [Extent], progress: @escaping @Sendable (UInt64) -> Void) async throws {
+        try await rawBytes(of: target).copy(rawBytes(of: source), isBlank: false, progress: progress)
     }
 
     /// Reads from an extent of a VM that is migrating to this node, without the log entry of a lease.
@@ -194,7 +200,7 @@ extension StorageAccess {
     package func bytes(
         of image: LibraryImage, named imageName: ImageName, byteCount: UInt64? = nil, in registry: any MachineRegistry
     ) async throws -> StoredBytes {
-        let bytes = try await bytes(of: [image.extent], byteCount: byteCount)
+        let bytes = try await rawBytes(of: [image.extent], byteCount: byteCount)
         // Another object may have received the same extent before the lease began.
         if let state = await registry.state, state.hasLevel(ClusterState.concurrencyLevel), state.images?[imageName] != image {
             throw APIError(.refused, "The image \(imageName) was removed or moved to another volume. See: apus image list", node: name)
