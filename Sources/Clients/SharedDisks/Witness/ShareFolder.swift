@@ -55,9 +55,9 @@ struct ShareFolder: Sendable {
     static func openWithoutDelegation(_ path: String, flags: Int32) -> Int32 {
         // O_DIRECT, which Foundation does not show.
         #if arch(arm64)
-            let direct: Int32 = 0o200000
+        let direct: Int32 = 0o200000
         #else
-            let direct: Int32 = 0o40000
+        let direct: Int32 = 0o40000
         #endif
         let file = open(path, flags | direct | O_CLOEXEC, 0o600)
         if file >= 0 {
