@@ -56,6 +56,6 @@ final class NFSBackendTests: Sendable {
         let file = NFSFile(share: ShareName(unchecked: "absent-\(getpid())"), name: "a.img")
         let error = #expect(throws: EmulatedDiskError.self) { try NFSBackend(file: file, id: DiskID("naa.6001")) }
         #expect(error?.description.contains("is not mounted") == true)
-        #expect(file.isKnownToBeUnmounted && access(file.share.mountPoint, F_OK) != 0)
+        #expect(access(file.share.mountPoint, F_OK) != 0)
     }
 }

@@ -96,6 +96,35 @@ struct NFSVolumeTests {
         }
     }
 
+    @Test("A node with pending writes cannot stop or leave, and a forced stop ends with its reset", .timeLimit(.minutes(8)))
+    func stopWithPendingWrites() async throws {
+        try await ClusterStage.run(nodes: 2, hasWitness: true, storage: .nfs) { stage in
+            try await GuestMachine.prepare(stage)
+            let (client, victim) = (try stage.node(n1).client, try stage.node(n2))
+            let watchdog = try LabWatchdog(of: victim, seconds: 40)
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask { try await watchdog.run() }
+                try await victim.reconfigure { watchdog.added(to: $0) }
+                try await requireEventually(within: 90, every: 500) {
+                    try await client.call(Endpoints.fencing).nodes.contains { $0.watchdogSeconds != nil }
+                }
+                // The data path keeps its file open after a lazy unmount, and then completes no write.
+                try #require(try await victim.exec(["umount", "--lazy", LabShare.name.mountPoint]).isSuccess)
+                try #require(victim.signal(SIGSTOP, processesNamed: "apus-diskd") > 0)
+                try await stage.shell.refuse("apus node stop n2", with: "pending writes")
+
+                let known = try await client.events(after: 0).last?.id ?? 0
+                try await stage.shell.run("apus node stop n2 --force")
+                try await requireEventually(within: 30, every: 200) {
+                    try await client.events(after: known).contains { $0.kind == .nodeLost }
+                }
+                try await stage.shell.refuse("apus node evict n2", with: "pending writes")
+                try await requireEventually(within: 120, every: 500) { !victim.isRunning }
+                group.cancelAll()
+            }
+        }
+    }
+
     private func copyAndGrow(_ thick: GuestMachine, _ thin: GuestMachine) async throws {
         let (shell, repository) = (thick.stage.shell, try TemporaryPath.directory("nfs", in: "/tmp"))
         let acknowledged = thick.lastRecord()

@@ -25,6 +25,9 @@ public struct DataPathFolder: Hashable, Sendable {
     /// Describes the backend disk to `apus-diskd`. Only root can read it.
     public var backendFile: String { path + "/backend.json" }
 
+    /// Exists if `apus-diskd` has opened the NFS file since the host booted. The kernel can have writes to it from then on.
+    public var openMarker: String { path + "/opened" }
+
     /// For root: what ``DataPathSession`` speaks to.
     public var controlSocket: String { path + "/control.sock" }
     /// For machines: NBD. Each opens what is exported for its user.

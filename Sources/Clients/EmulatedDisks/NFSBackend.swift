@@ -87,9 +87,6 @@ public final class NFSBackend: BlockBackend {
 }
 
 extension NFSFile {
-    /// Whether the mount table is readable and does not list the share.
-    public var isKnownToBeUnmounted: Bool { (try? MountTable.read()).map(share.isMounted) == false }
-
     /// Checks that the share is mounted. It reads only the mount table, so it returns even if the server hangs.
     public func requireMount() throws(EmulatedDiskError) {
         let table: String

@@ -44,13 +44,16 @@ struct DataPathCommand: ParsableCommand {
         return try DataPathServer(
             folder: DataPathFolder(path: folder), name: try DataPathBackend(contentsOf: file).backend.location, machineUser: machineUser,
             machineIDs: machineIDs
-        ) {
+        ) { [folder] in
             // The key and the monitors can change between sessions.
             let disk = try DataPathBackend(contentsOf: file)
             switch disk.backend {
             case .local(let local): return try LocalBackend(path: local.path, id: disk.id)
             case .rbd(let image): return try RBDBackend(image: image, id: disk.id)
-            case .nfs(let file): return try NFSBackend(file: file, id: disk.id)
+            case .nfs(let file):
+                let backend = try NFSBackend(file: file, id: disk.id)
+                try Data().write(to: URL(filePath: DataPathFolder(path: folder).openMarker))
+                return backend
             }
         }
     }

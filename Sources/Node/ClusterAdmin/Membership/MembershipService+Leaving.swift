@@ -31,7 +31,10 @@ extension MembershipService: MemberOperations {
             try await endMachines(force: order.force, to: "stop")
             let pending = await pendingNFSWrites()
             if let pending, !order.force {
-                throw error(.refused, "\(pending) With --force, the node stops anyway, and the other nodes treat it as failed.")
+                throw error(
+                    .refused,
+                    "\(pending) With --force, the node stops anyway and counts as failed, so its watchdog or BMC resets or powers off the host."
+                )
             }
             // Before it stops: a crash in between must not let it come back by itself.
             do { try context.folder.setStopped(true) } catch { throw translate(error, while: "Stopping cluster services") }
@@ -54,10 +57,9 @@ extension MembershipService: MemberOperations {
 
     /// Why this node must not report that it has stopped; nil if it may. The cluster does not fence a stopped node.
     func pendingNFSWrites() async -> String? {
-        guard let state = await context.engine.view?.state else { return nil }
-        let labels = await storage.unsettledNFSVolumes(among: state.nfsVolumes).compactMap { state.volumes[$0] }
-        guard !labels.isEmpty else { return nil }
-        return "\(node) may have pending writes to \(abbreviatedList(labels)), because the NFS server does not respond. "
+        let files = await storage.unsettledNFSFiles()
+        guard !files.isEmpty else { return nil }
+        return "\(node) may have pending writes to \(abbreviatedList(files)), because the NFS server does not respond. "
             + "Restore the connection, or power off the host."
     }
 

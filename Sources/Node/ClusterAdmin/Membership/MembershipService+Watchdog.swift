@@ -36,7 +36,11 @@ extension MembershipService {
     /// Before this node leaves its ring by order.
     func disarmWatchdog() async {
         let running = await machines.running
-        guard !running.isEmpty else { return await watchdog.disarm() }
+        guard !running.isEmpty else {
+            // The other nodes count on the reset, which discards these writes.
+            guard watchdog.armedSeconds != nil, let pending = await pendingNFSWrites() else { return await watchdog.disarm() }
+            return logger.warning("the watchdog remains armed, and will reset this host", metadata: ["reason": "\(pending)"])
+        }
         // The others may start them elsewhere when they have waited for the watchdog.
         let names = running.map(\.rawValue).joined(separator: ", ")
         logger.warning("the watchdog remains armed: VMs are running on this node without quorum", metadata: ["machines": "\(names)"])

@@ -59,6 +59,9 @@ package final class BackendPaths: Sendable {
         !folder(of: id).allExports().isEmpty || (entries[id]?.path as? DirectDiskPath)?.isOpenInVM == true
     }
 
+    /// See ``DataPathFolder/openMarker``.
+    func wasOpenedSinceBoot(_ id: DiskID) -> Bool { access(folder(of: id).openMarker, F_OK) == 0 || errno != ENOENT }
+
     /// Calls the listener when a path, also a later one, is fenced or admitted again.
     func onFenceChange(_ listener: @escaping @Sendable () -> Void) { state.withLock { $0.listener = listener } }
 

@@ -1,17 +1,20 @@
 import ClusterModel
 import ClusterRules
-import EmulatedDisks
+import DataPath
 import Executors
 import Logging
 import SCSI
 import SharedDisks
 
 extension StorageAccess {
-    /// Waits up to 5 s for this host's pending writes to NFS volumes, and returns the volumes that may still receive one.
+    /// Waits up to 5 s for this host's pending writes to NFS files, and returns the paths of those that may still receive one.
     ///
-    /// It ignores volumes that are not on NFS.
-    package func unsettledNFSVolumes(among volumes: [DiskID]) async -> [DiskID] {
-        await volumes.mapAtOnce { await self.isSettled($0) }.filter { !$0.value }.keys.sorted()
+    /// It uses the data paths and not the configuration, so it also works on a node whose cluster services are stopped.
+    ///
+    /// - Parameter disks: Limits the disks; nil for all.
+    package func unsettledNFSFiles(among disks: [DiskID]? = nil) async -> [String] {
+        let files = (backends?.entries ?? [:]).filter { disks?.contains($0.key) ?? true }.compactMapValues(\.backend.nfs)
+        return await Array(files.keys).mapAtOnce { await self.isSettled($0) }.compactMap { $1 ? nil : files[$0]?.path }.sorted()
     }
 
     /// Why a VM must not migrate off this node; nil if it may.
@@ -27,11 +30,10 @@ extension StorageAccess {
         return nil
     }
 
+    /// The mount table proves nothing, because pending writes outlive a lazy unmount.
     private func isSettled(_ id: DiskID) async -> Bool {
-        // A share was either never mounted, or unmounted because the server rejects its file handles.
-        guard backend(of: id)?.nfs?.isKnownToBeUnmounted == false else { return true }
         // A new session opens only after the writes of an earlier one have completed.
-        guard let disk = await connectedDisk(id) else { return false }
+        guard let disk = await connectedDisk(id) else { return backends?.wasOpenedSinceBoot(id) == false }
         do { try await disk.transport.resetLogicalUnit(disk.lun, within: .seconds(5)) } catch {
             logger.warning("an NFS volume has pending writes", metadata: ["disk": "\(id)", "reason": "\(error)"])
             return false

@@ -48,7 +48,7 @@ extension ReplicaStorage {
                 throw error(.busy, "\(entry.name) is being moved between the sites. Try again after the move.")
             }
             // A write of a failed cycle can still be pending.
-            guard await storage.unsettledNFSVolumes(among: entry.machine.disks).isEmpty else {
+            guard await storage.unsettledNFSFiles(among: entry.machine.disks).isEmpty else {
                 throw error(.busy, "\(node) may still be writing to the replica \(entry.name). Check its connection to the NFS server.")
             }
             switch await registry.handOver(entry.machine, to: OwnershipRecord(vmID: id, owner: destination, epoch: entry.epoch + 1)) {
