@@ -19,7 +19,7 @@ struct EncryptionChangeTests {
         var boot: Int
         let name = VMName(unchecked: "db")
 
-        func machine() async throws -> VirtualMachine { try await shell.client.machine(name).machine }
+        nonisolated(nonsending) func machine() async throws -> VirtualMachine { try await shell.client.machine(name).machine }
 
         init(in shell: ShellLab) async throws {
             self.shell = shell
@@ -65,8 +65,9 @@ struct EncryptionChangeTests {
 
         /// Waits for the cleanup, and verifies the disks. The guest must not have rebooted.
         func verify(isEncrypted: Bool, sourceLocation: SourceLocation = #_sourceLocation) async throws {
+            let (client, name) = (shell.client, name)
             try await requireEventually(within: 120) {
-                let machine = try await machine()
+                let machine = try await client.machine(name).machine
                 return machine.moves == nil && machine.erasure == nil
             }
             #expect(try await (machine().encryption != nil) == isEncrypted, sourceLocation: sourceLocation)
