@@ -32,12 +32,12 @@ export function Directory() {
       : !settings ? together(h('p.quiet', reason), h('p.after', h('a.button.is-primary', { href: pageOf('edit-directory') }, 'Connect a directory…')))
       : together(
         report.problems.map(({ node, message }) => h('p.bad', { key: node }, `The check fails on ${node}. `, linked(message))),
-        h(Facts, { facts: [
+        h('section', h(Facts, { facts: [
           ['Type', schemaTitles[settings.schema]], ['Servers', settings.servers.join(', ')], ['Base DN', settings.baseDN],
           ['Bind account', settings.bindDN], ['Trusted CAs', settings.caCertificates ? 'Custom' : 'Those of the hosts'],
           ['User filter', settings.userFilter], ['Two-factor authentication', settings.requiresSecondFactor ? 'Required' : 'Optional'],
-          ['Last check', `${report.lastCheck ? moment(report.lastCheck) : 'None has succeeded'} on ${report.node}`],
-        ] }),
+          ['Last check', `${report.lastCheck ? moment(report.lastCheck) : report.problems.length ? 'None has succeeded' : 'Pending'} on ${report.node}`],
+        ] })),
         h('section', h('h2.subhead', 'Groups'), h('table',
           heads({ Group: '', Role: '', Scope: '' }),
           h('tbody', settings.groups.map((group, index) => h('tr', { key: index },
