@@ -311,6 +311,11 @@ interface DiscoveredTargets {
 
 type DiskBus = 'virtio' | 'virtio-scsi' | 'sata' | 'pvscsi' | 'ide'
 
+interface EncryptionStatus {
+  keys: { addedAt: string, id: string, isCurrent: boolean, vms: string[] }[]  // Keys of the cluster. The last one is current.
+  requiredVolumes: string[]  // Labels of the volumes that accept only encrypted VMs.
+}
+
 interface FailureForecast {
   failedNodes: string[]  // The nodes that are assumed to fail.
   hasQuorum: boolean  // Whether the remaining nodes would have quorum.
@@ -1047,7 +1052,7 @@ interface VMDefinition {
   hotAdded?: { guestBaselineMiB?: number, modulesMiB: number[], vcpus: number }  // The part of memoryMiB and vcpus that was added since the VM booted. Ignored in requests.
   id: string  // SMBIOS system UUID of the VM.
   interfaces: VMInterface[]  // Network adapters.
-  isEncrypted?: boolean  // Whether the disks, saved memory and firmware state are encrypted. To change it, run `apus vm encrypt` or `apus vm decrypt`. Default: false.
+  isEncrypted?: boolean  // Whether the data of the VM is encrypted at rest. To change it, run `apus vm encrypt NAME` or `apus vm decrypt NAME`. Default: false.
   isTemplate?: boolean  // Whether the VM is a template. A template cannot start. Only its name, description, tags and cloud-init settings can change. Default: false.
   machineType: string  // Versioned QEMU machine type: pc-q35-VERSION or pc-i440fx-VERSION.
   maxMemoryMiB?: number  // Size up to which memory can be added while the VM runs.
