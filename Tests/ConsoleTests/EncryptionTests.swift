@@ -15,6 +15,7 @@ struct EncryptionTests {
         try await ConsoleStage.withCluster(nodes: 1) { stage, browser in
             let client = stage.lab.nodes[0].client
             _ = try await stage.idleMachines(1)
+            try await browser.look(.desk, .light)
             try await stage.visit("storage")
             let key = try await createKey(browser, client)
             let id = try #require(await client.call(Endpoints.encryptionStatus).keys.first).id
