@@ -85,7 +85,8 @@ import Testing
         let volume = try await formatted(payloadBytes: 2 << 20)
         let disk = GuestDisk(in: LUKSBytes(in: volume, passphrase: Self.passphrase), isThin: true, byteCount: 16 << 40)
         try await disk.create(temporaryDirectory: NSTemporaryDirectory())
-        try await disk.withWritableBytes(grow: { _ in throw Volume.Offline() }) { try await $0.write(marker, at: 15 << 40) }
+        let grow: ThinImage.Grow = { _ in throw Volume.Offline() }
+        try await disk.withWritableBytes(grow: grow) { try await $0.write(marker, at: 15 << 40) }
         let bytes = try await disk.withBytes { try await $0.read(at: 15 << 40, count: 2 * marker.count) }
         #expect(bytes == marker + [UInt8](repeating: 0, count: marker.count))
         #expect(Data(volume.disk.bytes).range(of: Data(marker[..<16])) == nil)
