@@ -12,7 +12,8 @@ import SeededRandom
 
 /// Cuts the power of a node of a ``DegradedCluster``, and runs the real failover coordinator on a random survivor.
 actor SimulatedFailover: LeaderLog, FailoverOnlyNodes, FencingDevices, StorageHeartbeats {
-    private var timeLimit = Duration.seconds(90)
+    /// How long the leader keeps trying. It does not follow the clock, which a poll advances at will while a fence agent waits for a CPU.
+    private var remainingSeconds = 90
     private let clock = TestClock()
     private let distort: @Sendable (inout NodeFacts) -> Void
     private var cluster: DegradedCluster
@@ -45,13 +46,18 @@ actor SimulatedFailover: LeaderLog, FailoverOnlyNodes, FencingDevices, StorageHe
             // The assessment of an isolated node never ends, so only the victim's is run.
             _ = await coordinator.takeLostNodes(state, ring: partition)
             await coordinator.fence(victim)
-            if cluster.state.nodes[victim]?.presence == .lost { clock.advance(by: .seconds(10)) }
+            if cluster.state.nodes[victim]?.presence == .lost { advance(seconds: 10) }
         }
         // A partly fenced node is still lost at the time limit, and some of its VMs fail over.
-        timeLimit = clock.now + .seconds(10)
+        remainingSeconds = 10
         _ = await coordinator.takeLostNodes(cluster.state, ring: partition)
         await coordinator.reassign()
         return cluster
+    }
+
+    private func advance(seconds: Int) {
+        clock.advance(by: .seconds(seconds))
+        remainingSeconds -= seconds
     }
 
     // MARK: Log
@@ -61,7 +67,7 @@ actor SimulatedFailover: LeaderLog, FailoverOnlyNodes, FencingDevices, StorageHe
         try apply(command, at: CommandPlace(index: index, time: clock.wallTime, proposer: leader), to: &cluster.state)
     }
 
-    func stateToLead() -> ClusterState? { clock.now < timeLimit ? cluster.state : nil }
+    func stateToLead() -> ClusterState? { remainingSeconds > 0 ? cluster.state : nil }
     var ring: [NodeID] { cluster.state.nodes.values.filter { $0.presence == .up }.map(\.id) }
 
     func submit(_ command: ClusterCommand) -> OrderOutcome {
@@ -118,7 +124,7 @@ actor SimulatedFailover: LeaderLog, FailoverOnlyNodes, FencingDevices, StorageHe
     func volumes(of node: NodeID, in state: ClusterState) -> [DiskID] { state.heartbeatVolumes[node]?.sorted() ?? [] }
 
     func observations(of node: NodeID, on disks: [DiskID]) -> [HeartbeatObservation?] {
-        clock.advance(by: .seconds(1))
+        advance(seconds: 1)
         let now = clock.now
         for disk in disks where cluster.hosts[leader]?.reaches(disk) == true {
             heartbeats[disk, default: HeartbeatObservation(nil, readAt: now, completedAt: now)].update(nil, readAt: now, completedAt: now)
