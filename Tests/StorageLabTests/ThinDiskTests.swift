@@ -79,10 +79,7 @@ struct ThinDiskTests {
         try await machine.migrate(to: n2)
         _ = try await machine.settle()
         #expect(try await machine.run(Self.read, on: n2) == "end")
-        #expect(
-            try await machine.run("wc -c </dev/vdc; tr -d '\\0' </dev/vdc | wc -c", on: n2).split(whereSeparator: \.isNewline) == [
-                "8388608", "0",
-            ])
+        #expect(try await machine.run("wc -c </dev/vdc; tr -d '\\0' </dev/vdc | wc -c", on: n2) == "8388608 0")
 
         try await shell.run("apus vm snapshot revert \(machine.name) plain --yes")
         #expect(try await client.machine(machine.name).machine.definition.isEncrypted == true)

@@ -8,10 +8,7 @@ extension QMPClient {
     ///
     /// They pass through a file, because commands can appear in traces and error messages.
     func addSecrets(of attachments: some Sequence<DiskAttachment>, for process: MachineProcess) async throws {
-        let secrets = Set(attachments.flatMap(\.luksSecrets))
-        guard !secrets.isEmpty else { return }
-        let present = Set(try await execute(.qomList("/objects")).map(\.name))
-        for secret in secrets where !present.contains(secret.id) {
+        for secret in Set(attachments.flatMap(\.luksSecrets)) where try await !attempt(.qomList("/objects/" + secret.id)) {
             let path = try secret.writeFile(in: process.folder, for: process.user)
             let result = await Result { () async throws in
                 try await execute(QMPCommands.ObjectAdd(type: "secret", id: secret.id, properties: ["file": .text(path)]))
