@@ -81,6 +81,7 @@ const samples = [
   [/(?<=machine=)VALUE/, 'pc-q35-7.2'], [/(?<=convert-disks \w+ )VALUE/, 'thin'], [/(?<=--role )VALUE/, 'reader'],
   [/(?<=user role \w+ )VALUE/, 'reader'], [/(?<=--witness )VALUE/, 'auto'], [/(?<=(--point|--delete) )ID/, '1'],
   [/(?<=^apus report( diff)? )VALUE/, '1'], [/(?<=--token |node add )(TOKEN|VALUE)/, token], [/,\.\.\./, ''], [/(\|\w+)+/, ''],
+  [/SERVER:\/PATH/, 'nas:/export'], [/(?<=share add \w+ )'VALUE'/, '//nas/share'], [/(?<=--use )VALUE/, 'backups'], [/(?<=--user 'VALUE')VALUE/, ''],
   [/(?<=add ceph )VALUE/, 'pool/image'], [/\b(NEW-)?(PATH|DIRECTORY|LOCATION)\b/, '/srv/sample'], [/\bADDRESS\b/, '192.0.2.1'],
 ]
 

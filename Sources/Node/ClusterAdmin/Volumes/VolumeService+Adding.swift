@@ -104,7 +104,7 @@ extension VolumeService {
         guard let id, let listed = state.backends?[id], listed != backend else { return }
         let remedy =
             listed.rbd == nil
-            ? "To move its data, add an empty volume and use `apus disk drain`."
+            ? "To move its data, add an empty volume and use `apus disk drain VOLUME`."
             : "To change its monitors or key, run: apus disk set \(id) --monitors HOSTS --keyring FILE"
         throw error(.refused, "The cluster already has this disk as the \(BackendSummary(listed)). \(remedy)")
     }

@@ -34,7 +34,7 @@ public struct EncryptionKey: Hashable, Sendable, Codable {
     public static func problem(of secret: Secret) -> String? {
         let digits = secret.exposed.utf8
         return digits.count == 64 && digits.allSatisfy("0123456789abcdef".utf8.contains)
-            ? nil : "An encryption key must have 64 lowercase hexadecimal digits. Use a file from `apus encryption key create`."
+            ? nil : "An encryption key must have 64 lowercase hexadecimal digits. Use the unchanged key file."
     }
 }
 

@@ -33,7 +33,9 @@ extension ClusterState {
     private func requireUnused(_ name: ShareName, to action: String) throws(CommandRejection) {
         guard let user = users(ofShare: name).first else { return }
         var remedy = witnessShare == name ? "Change the witness first." : "Remove the repository first. Its backups are kept."
-        if !disks(onShare: name).isEmpty { remedy = "Drain and remove it first, with `apus disk drain` and `apus disk remove`." }
+        if !disks(onShare: name).isEmpty {
+            remedy = "Drain and remove it first, with `apus disk drain VOLUME` and `apus disk remove VOLUME`."
+        }
         throw .invalidSetting("Cannot \(action) share \(name), because it stores \(user). \(remedy)")
     }
 
