@@ -18,6 +18,7 @@ Test-Case 'New-ApusVM never changes an existing VM' {
     Assert-Failure '[a-z]+' 'web' { New-ApusVM web -MemoryStartupBytes 128MB }
     Assert-Failure invalid 'multiple of 1MB' { New-ApusVM other -MemoryStartupBytes 4096 }
     Assert-Failure invalid 'colour' { New-ApusVM other -Definition @{ colour = 'red' } }
+    Assert-Failure '[a-z]+' 'no encryption key' { New-ApusVM other -Encrypted }
     Assert-Equal (Get-ApusVM).MemoryBytes 67108864
 }
 

@@ -59,7 +59,7 @@ export async function createKey(cluster, changed) {
 
 /** @param {() => void} changed */
 export const importKey = changed => ask({
-  title: 'Import an encryption key?', yes: 'Import', field: { label: 'Content of the key file' },
+  title: 'Import an encryption key?', yes: 'Import', field: { label: 'Content of the key file', isSecret: true },
   choice: { label: 'Use it for new and converted VMs' },
   text: 'Import the keys of the previous cluster after you restore its configuration.',
   submit: ({ text, isChecked }, callbacks) => addKey({ key: text.trim(), isCurrent: isChecked }, callbacks, changed),

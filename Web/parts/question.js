@@ -67,7 +67,10 @@ function OpenQuestion({ question }) {
       h('p', text),
       h(WarningList, { warnings: question.warnings }),
       field && h('label', field.label,
-        h('input.input', { value: input.text, autoFocus: true, onChange: event => setInput({ ...input, text: event.target.value }) })),
+        h('input.input', {
+          value: input.text, autoFocus: true, ...field.isSecret && { type: 'password', autoComplete: 'off' },
+          onChange: event => setInput({ ...input, text: event.target.value }),
+        })),
       extraField && h('label', extraField,
         h('input.input', { value: input.extra, onChange: event => setInput({ ...input, extra: event.target.value }) })),
       choice && h('p', h('label.check',

@@ -63,7 +63,7 @@ interface Question {
   warnings?: string[]  // the protection that the change would end
   yes: string
   isDangerous?: boolean
-  field?: { label: string, first?: string, mustBe?: string }
+  field?: { label: string, first?: string, mustBe?: string, isSecret?: boolean }
   extraField?: string  // the label of an optional second field
   choice?: { label: string, first?: boolean }  // a check box
   /** Sends the request. The dialog stays open until the node accepts it, and shows the error if the node rejects it. */

@@ -158,6 +158,16 @@ struct EncryptionChangeTests {
         }
     }
 
+    @Test("A VM on Ceph or NFS is encrypted, and then migrates", .timeLimit(.minutes(12)), arguments: [LabStorage.ceph, .nfs])
+    func backends(storage: LabStorage) async throws {
+        try await ShellLab.with(csvGiB: 1, storage: storage) { shell in
+            let vm = try await Subject(in: shell)
+            try await vm.convert()
+            try await shell.run("apus vm migrate db --to n2")
+            try await vm.verify(isEncrypted: true)
+        }
+    }
+
     @Test("A VM on a volume in a directory is encrypted, and its disk is converted", .timeLimit(.minutes(10)))
     func directory() async throws {
         try await LabStorage.$createsDirectories.withValue(true) {
