@@ -149,9 +149,18 @@ struct FailoverTests {
         }
         let report = try #require(await machine.stage.status(ClusterStage.n2))
         #expect(report.nodes.first { $0.name == ClusterStage.n1 }?.state == .paused)
-        let change = try await machine.client(ClusterStage.n1).call(
-            Endpoints.resumeNode, ClusterStage.n1, body: ResumeNodeRequest(failback: true))
+        let client = try machine.client(ClusterStage.n1)
+        let held = try machine.stage.node(ClusterStage.n2).hold("resuming")
+        let change = try await client.call(Endpoints.resumeNode, ClusterStage.n1, body: ResumeNodeRequest(failback: true))
+        try await requireEventually(within: 40, "The ownership did not change.") {
+            let task = try await client.call(Endpoints.task, change.id).task
+            return task.step == "web1 migrated from n2 to n1." || task.outcome != nil
+        }
+        #expect(try await client.call(Endpoints.task, change.id).task.outcome == nil, "The guest is still paused.")
+        try held.release()
         #expect(try await outcome(of: change, at: ClusterStage.n1).outcome == .done)
+        let listed = try await client.call(Endpoints.machines).first { $0.machine.name.rawValue == "web1" }
+        #expect(listed?.owner == ClusterStage.n1 && listed?.state == .running)
         #expect(try await machine.settle().node == ClusterStage.n1, "It came back.")
         try await machine.checkJournal()
     }

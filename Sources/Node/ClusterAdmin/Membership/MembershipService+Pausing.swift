@@ -83,7 +83,7 @@ extension MembershipService {
         return try await begin(.resumeNode, of: target.rawValue, goal: .resumed(name: target)) { report in
             if !endsDraining { try await engine.propose(resume, requestedBy: by) }
             guard request.failback else { return "\(target) is resumed and accepts VMs again." }
-            return try await Self.following(node, since: from, context, report) { state in
+            let message = try await Self.following(node, since: from, context, report) { state in
                 guard let now = state.nodes[node.id], now.takesMachines else {
                     throw APIError(.failed, "\(target) no longer accepts VMs.")
                 }
@@ -91,6 +91,20 @@ extension MembershipService {
                     $0.isReturning == true && $0.drainedFrom == node.id && $0.desired == .running
                 }
                 return isOver ? "\(target) is resumed and accepts VMs again. Failback is complete." : nil
+            }
+            if try await self.waitForSwitchovers(to: node) { return message }
+            return "\(target) is resumed and owns its VMs again. A migration is still finishing. See: apus migration list"
+        }
+    }
+
+    /// Waits for the migrations whose VMs the node already owns. The ownership changes before the guest resumes.
+    ///
+    /// - Returns: Whether they have all ended. Post-copy can take longer.
+    private func waitForSwitchovers(to node: ClusterNode) async throws(APIError) -> Bool {
+        let owned = Set(await context.engine.configuration()?.machines(ownedBy: node.id).map(\.name) ?? [])
+        return try await poll(within: .seconds(30), every: .milliseconds(100)) { () async throws(APIError) -> Bool in
+            try await !machines.migrations().contains {
+                $0.record == nil && $0.order.site == nil && $0.order.destination == node.name && owned.contains($0.order.vm)
             }
         }
     }
