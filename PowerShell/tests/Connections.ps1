@@ -70,7 +70,7 @@ Test-Case 'Get-ApusVM lists 1,000 VMs with one request' {
 
 Test-Case 'A cmdlet follows its task on another node' {
     $task = Get-ApusTask | Select-Object -First 1
-    $mock.Replies["GET /v1/tasks/$($task.Id)"] = @{ task = @{ id = $task.Id } } | ConvertTo-Json
+    $mock.Replies["GET /v1/tasks/$($task.Id)"] = @{ task = @{ id = $task.Id; title = $task.Title } } | ConvertTo-Json
     $both = Connect-ApusCluster $mock.Url, $login.Server -Fingerprint $mock.Fingerprint, $login.Fingerprint -Token $login.Token -NotDefault
     Assert-Equal (Get-ApusTask $task.Id -Cluster $both | Wait-ApusTask).State Done
     Assert-Equal $mock.Requests.ToArray()[-1] "GET /v1/tasks/$($task.Id)/wait"

@@ -11,7 +11,12 @@ function Wait-Task([string] $TaskId) {
     $lastProgress = $null
     try {
         while ($true) {
-            try { $taskReport = Invoke-Route 'GET /v1/tasks/{id}/wait' $TaskId } catch [Apus.ApiException] {
+            # The first request does not wait, so that the progress appears at once.
+            $isFirst = $null -eq $lastProgress
+            try {
+                if ($isFirst) { $taskReport = Invoke-Route 'GET /v1/tasks/{id}' $TaskId }
+                else { $taskReport = Invoke-Route 'GET /v1/tasks/{id}/wait' $TaskId }
+            } catch [Apus.ApiException] {
                 $isDisconnected = $_.Exception.Code -in 'unreachable', 'timeout'
                 if (-not $isDisconnected -or $sinceResponse.Elapsed.TotalSeconds -ge $script:ReconnectSeconds) {
                     throw (New-Failure $_.Exception.Code "$($_.Exception.Message) $advice")
@@ -36,7 +41,7 @@ function Wait-Task([string] $TaskId) {
                 throw (New-Failure 'timeout' "The task `"$($clusterTask.title)`" made no progress for $($connection.TimeoutSec) s. $advice")
             }
             # A node does not delay its response for every kind of task.
-            Start-Sleep -Milliseconds 200
+            if (-not $isFirst) { Start-Sleep -Milliseconds 200 }
         }
     } finally {
         if ($null -ne $lastProgress) { Write-Progress -Id 7061 -Activity 'Task' -Completed }
