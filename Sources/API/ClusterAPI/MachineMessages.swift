@@ -170,6 +170,8 @@ public struct ResumeRequest: Hashable, Described {
     ///
     /// The destination owns the disks during that time.
     public var loan: Loan?
+    /// The firewall's tracked connections that no earlier request has transferred.
+    public var flows: [FlowBatch]?
     public enum Loan: String, Hashable, Sendable, Codable {
         /// The destination shows the source its way to the disks.
         case begin
@@ -227,6 +229,8 @@ public struct FrameDelivery: Hashable, Described {
     public var offset: Int?
     /// True in the source's last request.
     public var isLast: Bool?
+    /// Tracked connections of the VM's firewall.
+    public var flows: [FlowBatch]?
     public init(migration: UUID, frames: [CapturedFrame], offset: Int? = nil, isLast: Bool? = nil) {
         self.offset = offset
         self.isLast = isLast

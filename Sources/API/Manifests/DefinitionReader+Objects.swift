@@ -26,6 +26,7 @@ extension DefinitionReader {
         case .vm: return vm(root, top, lineOffset, id).map(ManifestObject.vm)
         case .network: return network(root, lineOffset).map(ManifestObject.network)
         case .backupPlan: return backupPlan(root, lineOffset).map(ManifestObject.backupPlan)
+        case .ruleSet: return nil
         }
     }
 

@@ -57,7 +57,8 @@ extension FailoverCoordinator {
     ) async {
         guard let name = state.nodes[node]?.name, let underWay = try? await nodes.migratingMachines(on: name) else { return }
         let leaving = machines.filter { !underWay.contains($0.name) }
-        let placement = place(leaving, on: able, beside: state.machines.values, images: state.images ?? [:])
+        let placement = place(
+            leaving, on: able, beside: state.machines.values, images: state.images ?? [:], ruleSets: state.ruleSets ?? [:])
         for machine in leaving.map(\.name).sorted() {
             guard let destination = placement.nodes[machine].flatMap({ state.nodes[$0]?.name }) else {
                 await noteStay(machine, of: node, state, because: placement.left[machine] ?? "No other node can run the VM.")

@@ -37,6 +37,7 @@ extension NodeService {
         add(ReplicationService.routes) { try $0.requireCluster().replication }
         add(ImportService.routes) { try $0.requireCluster().imports }
         add(NetworkService.routes) { try $0.requireCluster().networks }
+        add(FirewallService.routes) { try $0.requireCluster().firewall }
         add(ShareService.routes) { try $0.requireCluster().shares }
         add(EncryptionService.routes) { try $0.requireCluster().encryption }
         add(DeviceService.routes) { DeviceService(environment: $0.environment) }

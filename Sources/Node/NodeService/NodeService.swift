@@ -46,6 +46,7 @@ public struct NodeService: Service {
         let backups: BackupService
         let replication: ReplicationService
         let networks: NetworkService
+        let firewall: FirewallService
         let shares: ShareService
         let encryption: EncryptionService
         let notifications: NotificationService
@@ -117,6 +118,7 @@ public struct NodeService: Service {
             cluster = ClusterComponents(
                 membership: membership, sites: sites, users: users, backups: backups, replication: replication,
                 networks: NetworkService(environment: environment, context: context, host: networks, storage: storage, machines: machines),
+                firewall: FirewallService(environment: environment, context: context),
                 shares: ShareService(environment: environment, context: context),
                 encryption: EncryptionService(environment: environment, context: context),
                 notifications: NotificationService(environment: environment, context: context),

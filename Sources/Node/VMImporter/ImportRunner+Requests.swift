@@ -42,7 +42,8 @@ extension ImportRunner {
         guard var vm = state.machine(withID: record.creation.definition.id) else { return }
         vm.desired = .running
         let facts = try await tools.machines.facts()
-        let placement = place([vm], on: [vm.owner: facts], beside: state.machines.values, images: state.images ?? [:])
+        let placement = place(
+            [vm], on: [vm.owner: facts], beside: state.machines.values, images: state.images ?? [:], ruleSets: state.ruleSets ?? [:])
         guard let reason = state.acceptsVMs(vm.owner) ? placement.left[vm.name] : "The node accepts no VMs." else { return }
         throw error(
             .refused,

@@ -334,7 +334,7 @@ extension MachineService: MachineOperations {
         guard let state = await registry.state else {
             throw error(.refused, "Cannot balance VMs: the cluster configuration is not available on \(node).")
         }
-        return ClusterRules.balance(state.machines.values, on: try await factsOfTakers(in: state))
+        return ClusterRules.balance(state.machines.values, on: try await factsOfTakers(in: state), ruleSets: state.ruleSets ?? [:])
     }
 
     public func openChannel(

@@ -160,13 +160,13 @@ struct StartRequirementTests {
         vm.planned = vm.machine.definition
         vm.planned?.firmware = .kernel(path: "/srv/vmlinuz", initrd: "/srv/initrd", commandLine: "")
         #expect(ProbeTargets(of: [vm]).files == ["/srv/vmlinuz", "/srv/initrd"])
-        #expect(StartRequirement.all(for: vm, images: [:]).contains(.file("/srv/initrd")))
+        #expect(StartRequirement.all(for: vm, images: [:], ruleSets: [:]).contains(.file("/srv/initrd")))
         let image = MemoryImage(
             extent: "memory.1", byteCount: 1, checksum: "", savedAt: WallTime(milliseconds: 0), hardware: [:], layout: 1,
             acceleration: .kvm,
             cpuVendor: nil)
         vm.savedState = image
-        let requirements = StartRequirement.all(for: vm, images: [:])
+        let requirements = StartRequirement.all(for: vm, images: [:], ruleSets: [:])
         #expect(requirements.contains(.savedState(image)) && !requirements.contains(.file("/srv/initrd")))
     }
 
@@ -179,7 +179,7 @@ struct StartRequirementTests {
             let (fault, node) = (Fault.allCases[random.below(Fault.allCases.count)], StateFixture.id(UInt16(2 + random.below(4))))
             if fault != .missedOSD || node != n2 { fault.apply(to: &cluster.facts[node]) }
         }
-        let requirements = StartRequirement.all(for: try #require(cluster.state.machines[name]), images: [:])
+        let requirements = StartRequirement.all(for: try #require(cluster.state.machines[name]), images: [:], ruleSets: [:])
         let check = StartCheck(among: cluster.facts.values)
         let unmet = cluster.facts.filter { $0.key != n1 }.mapValues { check.unmet(requirements, on: $0) }
         let owner = newOwners(cluster).first

@@ -21,6 +21,7 @@ public struct ConfigurationFile: Hashable, Described, OfNoOtherMachine {
 public enum ConfigurationKind: String, CaseIterable, Described {
     case vm, network
     case backupPlan = "backup-plan"
+    case ruleSet = "rule-set"
 }
 
 /// A request to bring the cluster to the state that files describe.
@@ -35,7 +36,7 @@ public struct ApplyRequest: Hashable, Described {
     public var force: Bool?
     /// Delete the VMs with this tag that the files do not describe.
     public var pruneTag: MachineTag?
-    /// If true, delete all VMs, networks and backup plans that the files do not describe.
+    /// If true, delete all VMs, networks, rule sets and backup plans that the files do not describe.
     public var pruneAll: Bool?
 
     /// Creates a request that restarts and prunes nothing.

@@ -23,7 +23,7 @@ extension Endpoints {
     fileprivate static let unauditedPosts: [EndpointDescription] = [
         planMigration.description, planMigrations.description, planSiteMove.description, planSiteFailover.description, whatIf.description,
         protectionImpact.description, previewBackupPlan.description, selectBackup.description, auditLog.description,
-        addToUpload.description, startOutlook.description, hashGuestPassword.description,
+        addToUpload.description, startOutlook.description, hashGuestPassword.description, traceFirewall.description,
     ]
 }
 

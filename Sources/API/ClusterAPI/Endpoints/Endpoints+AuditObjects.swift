@@ -32,6 +32,7 @@ extension Endpoints {
             object(setWitness) { "witness \($0.witness)" },
             object(setReceiver) { "receiver \($0.receiver.name)" },
             object(setNetwork) { "network \($0.name)" },
+            object(setRuleSet) { "rule set \($0.name)" },
             object(changeHostNetwork) { $0.take.map { "interface \($0)" } ?? "this node" },
             object(startValidation) { $0.nodes.isEmpty ? "cluster" : "nodes " + abbreviatedList($0.nodes.map(\.rawValue), showing: 20) },
             object(apply) { "files " + abbreviatedList($0.files.map(\.name), showing: 20) },
@@ -80,7 +81,7 @@ extension EndpointDescription {
     /// Nouns for the collections in paths. Any other collection is named without its plural ending.
     private static let nouns = [
         "machines": "VM", "deleted-machines": "deleted VM", "backups": "backup plan", "restored-files": "download",
-        "recovery-points": "recovery point",
+        "recovery-points": "recovery point", "rule-sets": "rule set",
     ]
 
     /// Names the object of a request for the audit log, such as `VM web1, snapshot before`.

@@ -134,7 +134,9 @@ extension Schema {
         }
     }
     /// One for each pattern of the API.
-    private static let exampleTexts = ["a", "auto", "storage/arbitration", "02:00:00:00:00:00", "fence_a", "http://a"]
+    private static let exampleTexts = [
+        "a", "auto", "storage/arbitration", "192.0.2.1", "02:00:00:00:00:00", "fence_a", "http://a", "in drop",
+    ]
 }
 
 private protocol ListLike { static var elementType: Any.Type { get } }

@@ -42,7 +42,7 @@ public struct FacilityCheck: Sendable {
         case .tap: tapFault()
         case .tpm:
             missing(swtpm, package: "swtpm") ?? missing(storageDaemon, package: "qemu-system-common") ?? unusable(fuse, module: "fuse")
-        case .display, .networkBoot: nil
+        case .display, .networkBoot, .firewall: nil
         }
     }
 
@@ -57,7 +57,7 @@ public struct FacilityCheck: Sendable {
         case .tpm:
             if let fault = await run(swtpm, ["--version"], to: "emulate a TPM", packages: "swtpm") { return fault }
             return await run(storageDaemon, ["--version"], to: "emulate a TPM", packages: "qemu-system-common")
-        case .runtimeDirectory, .tap: return nil
+        case .runtimeDirectory, .tap, .firewall: return nil
         }
     }
 

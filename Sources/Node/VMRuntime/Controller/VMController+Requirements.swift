@@ -50,7 +50,7 @@ extension VMController {
         guard let recent = environment.condition.lastReported, let state = await registry.state, let vm = state.machines[name] else {
             return nil
         }
-        let requirements = StartRequirement.all(for: vm, images: state.images ?? [:])
+        let requirements = StartRequirement.all(for: vm, images: state.images ?? [:], ruleSets: state.ruleSets ?? [:])
         func unmet(on facts: NodeFacts) -> UnmetRequirement? {
             StartCheck(among: [facts]).unmet(requirements, on: facts).first { $0.severity > .unknown && isRelevant($0) }
         }

@@ -189,7 +189,10 @@ extension VMController {
             // The next start uses the pending definition.
             var starting = machine
             if machine.savedState == nil { starting.machine.definition = machine.planned ?? machine.machine.definition }
-            guard let successor = place([starting], on: others, beside: state.machines.values, images: state.images ?? [:]).nodes[name]
+            guard
+                let successor = place(
+                    [starting], on: others, beside: state.machines.values, images: state.images ?? [:], ruleSets: state.ruleSets ?? [:]
+                ).nodes[name]
             else { return }
             guard case .applied = try await give(machine, to: successor) else { return }
             recordEvent(name, "\(name) was reassigned to \(state.name(of: successor)). \(rest.note ?? "")", .warning)
@@ -227,7 +230,8 @@ extension VMController {
         if machine.savedState == nil { machine.machine.definition = machine.planned ?? machine.machine.definition }
         do {
             let others = try await factsOfTakers(in: state).filter { $0.key != machine.owner }
-            let placement = place([machine], on: others, beside: state.machines.values, images: state.images ?? [:])
+            let placement = place(
+                [machine], on: others, beside: state.machines.values, images: state.images ?? [:], ruleSets: state.ruleSets ?? [:])
             guard let successor = placement.nodes[name] else {
                 throw error(.refused, "\(exclusion) No other node can run it now: \(placement.left[name] ?? "")")
             }

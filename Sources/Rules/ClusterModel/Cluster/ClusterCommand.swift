@@ -159,6 +159,10 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case setNetwork(network: ClusterNetwork)
     /// Only while no machine has it. From level 8 on.
     case removeNetwork(network: NetworkName)
+    /// Adds a firewall rule set, or replaces the one with that name. From level 25 on.
+    case setRuleSet(ruleSet: FirewallRuleSet)
+    /// Rejected while a network adapter names the set. From level 25 on.
+    case removeRuleSet(name: RuleSetName)
     /// Adds a file share, or replaces the one with that name. From level 23 on.
     case setShare(record: ShareRecord)
     /// Rejected while the share stores a volume, the witness or a backup repository. From level 23 on.
@@ -211,6 +215,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .confirmUser: 12
         case .changeDirectory: ClusterState.directoryLevel
         case .setNetwork, .removeNetwork: 8
+        case .setRuleSet, .removeRuleSet: ClusterState.firewallLevel
         case .setShare(let record) where record.share.use == .volumes: ClusterState.nfsLevel
         case .recordPartialFence, .changeVolume(.addBackend(_, .nfs)): ClusterState.nfsLevel
         case .changeEncryption: ClusterState.encryptionLevel

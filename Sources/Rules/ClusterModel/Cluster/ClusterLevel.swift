@@ -29,6 +29,7 @@
 /// - 22: failovers that end with the start, pending device changes, Secure Boot and the TPM as settings
 /// - 23: acknowledged warnings, file shares
 /// - 24: volumes on NFS, encryption at rest
+/// - 25: the VM firewall
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
@@ -66,6 +67,8 @@ extension ClusterState {
     public static let directoryLevel = 24
     /// From here on VMs can be encrypted.
     public static let encryptionLevel = 24
+    /// From this level on, VMs can have firewall rules.
+    public static let firewallLevel = 25
     /// How many extents a volume of this cluster can hold.
     public var extentLimit: Int { hasLevel(Self.volumeLevel) ? VolumeLimits.extentCount : VolumeLimits.legacyExtentCount }
     /// How long, in milliseconds, a new cluster writes nothing in clear to the witness although not all nodes have said what they understand.

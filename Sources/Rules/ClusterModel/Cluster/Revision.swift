@@ -39,6 +39,7 @@ public enum SettingsKey: Hashable, Sendable, Codable {
     /// Only nodes use this revision, because it depends on the secret.
     case receiverSecret(name: ReceiverName)
     case network(name: NetworkName)
+    case ruleSet(name: RuleSetName)
     case backupPlan(name: BackupPlanName)
     case site(name: SiteName)
     case replication(vm: VMName)
@@ -68,6 +69,7 @@ extension ClusterState {
         case .receiver(let name): receivers?[name]?.receiver.revision ?? .absent
         case .receiverSecret(let name): Revision(of: receivers?[name]?.receiver)
         case .network(let name): Revision(of: machineNetworks?[name])
+        case .ruleSet(let name): Revision(of: ruleSets?[name])
         case .backupPlan(let name): Revision(of: backups?.plans[name]?.plan)
         case .site(let name): sites?.peers[name]?.revision ?? .absent
         case .replication(let vm): Revision(of: machines[vm]?.replication?.settings)

@@ -54,6 +54,8 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case imageRemoved = "image-removed"
     case networkSet = "network-set"
     case networkRemoved = "network-removed"
+    case ruleSetConfigured = "rule-set-configured"
+    case ruleSetRemoved = "rule-set-removed"
     case shareSet = "share-set"
     case shareRemoved = "share-removed"
     case siteTokenCreated = "site-token-created"
@@ -180,6 +182,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
             .configurationBackupFailed, .repositoryAdded, .repositoryRemoved, .repositoryCheckFailed, .repositoryCheckPassed,
             .updateStarted, .updateCompleted, .updateFailed, .nodeUpdated:
             .noted
+        case .ruleSetConfigured, .ruleSetRemoved: .noted
         case .memoryOvercommitSet: .memoryChanged
         case .shareSet, .shareRemoved, .nodePartlyFenced: .noted
         case .rehearsalScheduled, .rehearsalRemoved, .rehearsalStarted, .rehearsalPassed, .rehearsalFailed, .rehearsalAborted,

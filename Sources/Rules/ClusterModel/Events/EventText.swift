@@ -94,6 +94,9 @@ struct EventText {
         case .siteRevoked: "Site \(f.site) revoked its pairing with this cluster. Replication has stopped."
         case .siteKeyAccepted: "Site \(f.site) renewed its key. Its previous key is no longer accepted."
         case .networkRemoved: "Network \(f.network) was removed."
+        case .ruleSetConfigured:
+            "Rule set \(f.ruleSet) was configured (rules: \(f.rules), tags: \(f["tags"] ?? "none"))."
+        case .ruleSetRemoved: "Rule set \(f.ruleSet) was removed."
         case .shareSet: "Share \(f.share) was configured: \(f.source)."
         case .volumeEncryptionSet: "Volume \(f.volume) \(f.isTrue("required") ? "now requires" : "no longer requires") encryption."
         case .encryptionKeyAdded: "The encryption key \(f.key) \(f.isTrue("current") ? "is now the current key" : "was added")."

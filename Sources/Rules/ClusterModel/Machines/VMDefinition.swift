@@ -196,6 +196,14 @@ public struct VMInterface: Hashable, Sendable, Codable {
     public var bitsPerSecondLimit: UInt64?
     /// The adapter's model; nil for virtio. From level 21 on.
     public var model: AdapterModel?
+    /// The action for inbound connections that match no firewall rule; nil for drop if the adapter is filtered. From level 25 on.
+    public var inboundPolicy: FirewallAction?
+    /// The action for outbound connections that match no firewall rule; nil for accept. From level 25 on.
+    public var outboundPolicy: FirewallAction?
+    /// The adapter's own firewall rules, which follow those of its rule sets; nil for none. From level 25 on.
+    public var rules: [FirewallRule]?
+    /// The rule sets that apply in addition to those that select the VM by a tag; nil for none. From level 25 on.
+    public var ruleSets: [RuleSetName]?
     public init(
         name: String, mac: MACAddress, bridge: String, port: Int? = nil, hasMACFilter: Bool? = nil, addresses: [IPNetwork]? = nil
     ) {

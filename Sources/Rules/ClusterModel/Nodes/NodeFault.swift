@@ -41,18 +41,21 @@ public enum HostFacility: String, Hashable, Sendable, CaseIterable {
     case networkBoot = "network-boot"
     /// `swtpm`, `qemu-storage-daemon` and FUSE.
     case tpm
+    /// nftables and `tc`, for the VM firewall.
+    case firewall
 
     /// Whether the start of every VM uses the facility.
     public var isAlwaysNeeded: Bool { self == .qemu || self == .runtimeDirectory }
 
     /// Whether the start of a VM uses the facility.
-    public func isNeeded(by definition: VMDefinition) -> Bool {
+    public func isNeeded(by definition: VMDefinition, ruleSets: [RuleSetName: FirewallRuleSet]) -> Bool {
         switch self {
         case .qemu, .runtimeDirectory: true
         case .tap: !definition.interfaces.isEmpty
         case .display: definition.vnc
         case .networkBoot: definition.hasNetworkBoot
         case .tpm: definition.needs(.swtpm)
+        case .firewall: definition.hasFirewall(with: ruleSets)
         }
     }
 }

@@ -163,6 +163,18 @@ package enum VMSettings {
         .init(
             "addresses", "IP addresses", .list(\.addresses, .parsed(.text, "IP[/LENGTH]")), removalWord: "any", level: 7,
             applies: .immediately, "The only IP addresses and networks that the guest can send from."),
+        .init(
+            "inbound", "Inbound policy", .optional(\.inboundPolicy, .choice("valid policy")), json: "inboundPolicy", level: 25,
+            applies: .immediately, "Action for inbound connections that match no firewall rule. A filtered adapter drops them by default."),
+        .init(
+            "outbound", "Outbound policy", .optional(\.outboundPolicy, .choice("valid policy")), json: "outboundPolicy", level: 25,
+            applies: .immediately, "Action for outbound connections that match no firewall rule. They are accepted by default."),
+        .init(
+            "ruleSets", "Rule sets", .list(\.ruleSets, .name("SET")), level: 25, applies: .immediately,
+            "Firewall rule sets that apply in addition to those that select the VM by a tag."),
+        .init(
+            "rules", "Firewall rules", .list(\.rules, .parsed(.text, "RULE")), level: 25, applies: .immediately, isSettable: false,
+            "Firewall rules that follow those of the rule sets, such as `in accept tcp port 22`. Any firewall setting enables filtering."),
     ]
 
     package static let cloudInit: [Setting<CloudInit>] = [

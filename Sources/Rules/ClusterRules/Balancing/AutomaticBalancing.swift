@@ -96,7 +96,7 @@ public struct AutomaticBalancing: Sendable {
     private func candidates(for overload: Overload, in state: ClusterState, facts: [NodeID: NodeFacts], at time: WallTime) -> [Candidate] {
         guard let source = facts[overload.node]?.node else { return [] }
         let (resource, pressure) = (overload.resource, overload.pressure)
-        let constraints = BalancingConstraints(state.machines.values, on: facts)
+        let constraints = BalancingConstraints(state.machines.values, on: facts, ruleSets: state.ruleSets ?? [:])
         let others = BalancingConstraints.participants(among: facts).filter { $0 != overload.node }
         var found: [(candidate: Candidate, estimatedCost: Double)] = []
         for machine in state.machines(ownedBy: overload.node) where pressure.hasObserved(machine.name) {

@@ -3,7 +3,9 @@ import ClusterModel
 /// Suggests few moves that make the nodes' memory more evenly used, each with its reason.
 ///
 /// Machines go where they can run and their policy is met no less than before, and none goes twice. Nodes that are less than a fifth apart are left alone: a move costs more than it gains.
-public func balance(_ machines: some Sequence<ClusterMachine>, on nodes: [NodeID: NodeFacts]) -> [BalanceMove] {
+public func balance(
+    _ machines: some Sequence<ClusterMachine>, on nodes: [NodeID: NodeFacts], ruleSets: [RuleSetName: FirewallRuleSet] = [:]
+) -> [BalanceMove] {
     var free = nodes.mapValues(\.memoryAvailableMiB)
     var places = Dictionary(uniqueKeysWithValues: machines.filter { $0.desired == .running }.map { ($0.name, $0) })
     var moves: [BalanceMove] = []
@@ -17,7 +19,7 @@ public func balance(_ machines: some Sequence<ClusterMachine>, on nodes: [NodeID
             used(full) - used(empty) >= 0.2,
             let source = nodes[full], let destination = nodes[empty]
         else { break }
-        let constraints = BalancingConstraints(places.values, on: nodes)
+        let constraints = BalancingConstraints(places.values, on: nodes, ruleSets: ruleSets)
         let movable = places.values.filter { machine in
             machine.owner == full && !moves.contains { $0.machine == machine.name }
                 && constraints.allow(machine, on: empty, freeMiB: free[empty] ?? 0)

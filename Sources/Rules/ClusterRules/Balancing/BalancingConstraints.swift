@@ -4,11 +4,12 @@ import ClusterModel
 struct BalancingConstraints {
     private let nodes: [NodeID: NodeFacts]
     private let check: StartCheck
+    private let ruleSets: [RuleSetName: FirewallRuleSet]
     private var antiAffinity: [String: [NodeID: Int]] = [:]
     private var affinity: [String: [NodeID: Int]] = [:]
 
-    init(_ machines: some Sequence<ClusterMachine>, on nodes: [NodeID: NodeFacts]) {
-        self.nodes = nodes
+    init(_ machines: some Sequence<ClusterMachine>, on nodes: [NodeID: NodeFacts], ruleSets: [RuleSetName: FirewallRuleSet]) {
+        (self.nodes, self.ruleSets) = (nodes, ruleSets)
         check = StartCheck(among: nodes.values)
         for machine in machines where machine.desired == .running {
             if let group = machine.policy?.apart { antiAffinity[group, default: [:]][machine.owner, default: 0] += 1 }
@@ -37,7 +38,9 @@ struct BalancingConstraints {
             destination.connects(machine.machine.definition, leaving: source)
         else { return false }
         var requirements = StartRequirement.platform(for: machine)
-        if destination.condition?.hasFaults == true { requirements += StartRequirement.probed(for: machine, images: [:]) }
+        if destination.condition?.hasFaults == true {
+            requirements += StartRequirement.probed(for: machine, images: [:], ruleSets: ruleSets)
+        }
         return !requirements.contains { check.unmet($0, on: destination)?.severity ?? .unknown > .unknown }
     }
 }

@@ -10,7 +10,8 @@ public enum DestinationChoice: Hashable, Sendable {
     /// Selects one of `nodes` other than the VM's owner.
     public init(for machine: ClusterMachine, in state: ClusterState, on nodes: [NodeID: NodeFacts]) {
         var pool = NodePool(
-            nodes.filter { $0.key != machine.owner }, others: state.machines.values, leaving: [machine.name], images: state.images ?? [:])
+            nodes.filter { $0.key != machine.owner }, others: state.machines.values, leaving: [machine.name], images: state.images ?? [:],
+            ruleSets: state.ruleSets ?? [:])
         let ranking = pool.scores(for: machine).sorted()
         guard let best = ranking.first else {
             self = .impossible(reason: pool.rejection(of: machine))

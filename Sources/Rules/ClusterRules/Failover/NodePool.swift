@@ -47,11 +47,15 @@ struct NodePool {
     private var results: [StartRequirement: [UnmetRequirement?]] = [:]
     private let check: StartCheck
     private let images: [ImageName: LibraryImage]
+    private let ruleSets: [RuleSetName: FirewallRuleSet]
     private let hasFaults: Bool
 
     /// - Parameter leaving: The VMs among `others` that are about to be placed.
-    init(_ nodes: [NodeID: NodeFacts], others: some Sequence<ClusterMachine>, leaving: Set<VMName>, images: [ImageName: LibraryImage]) {
-        self.images = images
+    init(
+        _ nodes: [NodeID: NodeFacts], others: some Sequence<ClusterMachine>, leaving: Set<VMName>, images: [ImageName: LibraryImage],
+        ruleSets: [RuleSetName: FirewallRuleSet]
+    ) {
+        (self.images, self.ruleSets) = (images, ruleSets)
         check = StartCheck(among: nodes.values)
         hasFaults = nodes.values.contains { $0.condition?.hasFaults == true }
         ids = nodes.keys.sorted()
@@ -129,7 +133,7 @@ struct NodePool {
     /// Evaluates the ``StartRequirement``s of a VM for each node; nil if no node is known to fail any.
     private mutating func shortfalls(for machine: ClusterMachine) -> [Shortfall]? {
         var requirements = StartRequirement.platform(for: machine) + StartRequirement.networks(for: machine)
-        if hasFaults { requirements += StartRequirement.probed(for: machine, images: images) }
+        if hasFaults { requirements += StartRequirement.probed(for: machine, images: images, ruleSets: ruleSets) }
         var shortfalls: [Shortfall]?
         for requirement in requirements {
             let found = result(of: requirement)

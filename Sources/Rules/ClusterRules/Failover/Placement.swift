@@ -22,14 +22,15 @@ public struct Placement: Hashable, Sendable {
 ///   - nodes: What each node that may take machines can offer.
 ///   - others: Every machine of the cluster, for those that belong together or apart.
 ///   - images: The image library, for the volumes of CD-ROMs.
+///   - ruleSets: The firewall rule sets. A VM that one of them selects needs a node with a working firewall.
 public func place(
     _ machines: some Sequence<ClusterMachine>, on nodes: [NodeID: NodeFacts], beside others: some Sequence<ClusterMachine> = [],
-    images: [ImageName: LibraryImage] = [:]
+    images: [ImageName: LibraryImage] = [:], ruleSets: [RuleSetName: FirewallRuleSet] = [:]
 ) -> Placement {
     let machines = Array(machines)
     // Sorting small keys is much faster than sorting the VMs.
     let keys = machines.map { ($0.rank, -$0.neededMemory, $0.name) }
-    var pool = NodePool(nodes, others: others, leaving: Set(keys.map { $0.2 }), images: images)
+    var pool = NodePool(nodes, others: others, leaving: Set(keys.map { $0.2 }), images: images, ruleSets: ruleSets)
     var placement = Placement()
     for index in keys.indices.sorted(by: { keys[$0] < keys[$1] }) {
         let machine = machines[index]
@@ -49,7 +50,7 @@ extension ClusterState {
     func failoverPlacement(
         of orphans: [ClusterMachine], on nodes: [NodeID: NodeFacts], beside others: some Sequence<ClusterMachine>
     ) -> Placement {
-        place(orphans.lazy.map(\.starting), on: nodes, beside: others, images: images ?? [:])
+        place(orphans.lazy.map(\.starting), on: nodes, beside: others, images: images ?? [:], ruleSets: ruleSets ?? [:])
     }
 }
 

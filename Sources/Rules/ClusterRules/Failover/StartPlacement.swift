@@ -12,7 +12,8 @@ extension ClusterState {
     public func firstStartNode(for vm: ClusterMachine, on nodes: [NodeID: NodeFacts], pending: [VMName: NodeID] = [:]) -> NodeID? {
         // The same path can be a different kernel on another node.
         if case .kernel = vm.startDefinition.firmware { return nil }
-        var pool = NodePool(nodes, others: machines.values, leaving: Set(pending.keys).union([vm.name]), images: images ?? [:])
+        var pool = NodePool(
+            nodes, others: machines.values, leaving: Set(pending.keys).union([vm.name]), images: images ?? [:], ruleSets: ruleSets ?? [:])
         for (name, node) in pending where name != vm.name {
             if let other = machines[name], let index = pool.ids.firstIndex(of: node) { pool.assign(other.afterStart, to: index) }
         }

@@ -12,7 +12,9 @@ public struct StartReassignment: Hashable, Sendable {
     ///   - nodes: The nodes that accept VMs.
     ///   - immovable: The VMs whose owner may still write to their disks. They stay on that node.
     public init(of released: [ClusterMachine], in state: ClusterState, on nodes: [NodeID: NodeFacts], immovable: Set<VMName> = []) {
-        var pool = NodePool(nodes, others: state.machines.values, leaving: Set(released.map(\.name)), images: state.images ?? [:])
+        var pool = NodePool(
+            nodes, others: state.machines.values, leaving: Set(released.map(\.name)), images: state.images ?? [:],
+            ruleSets: state.ruleSets ?? [:])
         for vm in released.map(\.starting).sorted(by: { ($0.rank, $1.neededMemory, $0.name) < ($1.rank, $0.neededMemory, $1.name) }) {
             guard let start = vm.pendingStart else { continue }
             let ids = pool.ids

@@ -63,7 +63,7 @@ struct FailureScenario {
             let destination = target.flatMap { facts[$0] }
             let policy = vm.reasonToStayOff(at: now) ?? vm.crashPolicyObstacle
             let concern = target.flatMap { uncertain[$0] }.flatMap {
-                check.concern(about: $0, for: vm.starting, images: state.images ?? [:])
+                check.concern(about: $0, for: vm.starting, in: state)
             }
             let doubt = concern?.severity == .unknown ? concern?.message : nil
             let confinement = hostOnlyObstacle(of: vm)

@@ -22,7 +22,8 @@ struct ReplicaPacker {
         unavailable = nodes.filter { !state.acceptsVMs($0.id) }.prefix(3).map { " \($0.name) is \($0.state.rawValue)." }.joined()
         check = StartCheck(among: facts.values, labels: state.volumes)
         pool = NodePool(
-            state.destinations(among: facts), others: state.machines.values, leaving: Set(vms.map(\.name)), images: state.images ?? [:])
+            state.destinations(among: facts), others: state.machines.values, leaving: Set(vms.map(\.name)), images: state.images ?? [:],
+            ruleSets: state.ruleSets ?? [:])
         pool.countsOverhead = true
     }
 
@@ -97,7 +98,7 @@ struct ReplicaPacker {
         if let best = scores(for: vm).filter({ required == nil || pool.facts[$0.index].node == required }).min() {
             pool.assign(vm, to: best.index)
             placement.nodes[vm.name] = pool.facts[best.index].node
-            let concern = check.concern(about: pool.facts[best.index], for: vm, images: state.images ?? [:])
+            let concern = check.concern(about: pool.facts[best.index], for: vm, in: state)
             let isUnknown = concern?.severity == .unknown
             placement.assumptions[vm.name] = assumption(about: pool.facts[best.index], for: vm, unknown: isUnknown ? concern : nil)
             placement.impairments[vm.name] = isUnknown ? nil : concern?.message

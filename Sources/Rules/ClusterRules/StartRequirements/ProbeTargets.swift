@@ -12,7 +12,10 @@ public struct ProbeTargets: Hashable, Sendable {
     public private(set) var repositories: Set<String> = []
 
     /// Collects the targets of the current and the pending definitions, because a live migration uses the former and a start the latter.
-    public init(of machines: some Sequence<ClusterMachine>) {
+    ///
+    /// Nodes probe the firewall as soon as a rule set exists, because any VM can get one of its tags.
+    public init(of machines: some Sequence<ClusterMachine>, ruleSets: [RuleSetName: FirewallRuleSet] = [:]) {
+        if !ruleSets.isEmpty { facilities.insert(.firewall) }
         for vm in machines {
             add(vm)
             if vm.planned != nil { add(vm.starting) }
@@ -20,7 +23,7 @@ public struct ProbeTargets: Hashable, Sendable {
     }
 
     private mutating func add(_ vm: ClusterMachine) {
-        for requirement in StartRequirement.networks(for: vm) + StartRequirement.probed(for: vm, images: [:]) {
+        for requirement in StartRequirement.networks(for: vm) + StartRequirement.probed(for: vm, images: [:], ruleSets: [:]) {
             switch requirement {
             case .file(let path): files.insert(path)
             case .network(let attachment): if attachment.adapter.network == nil { bridges.insert(attachment.adapter.bridge) }

@@ -105,8 +105,11 @@ public struct StartCheck: Sendable {
     /// The most severe problem of a VM on the node that placement has selected; nil if the node has confirmed all requirements.
     ///
     /// - Parameter vm: The VM with the definition that it starts with.
-    func concern(about node: NodeFacts, for vm: ClusterMachine, images: [ImageName: LibraryImage]) -> UnmetRequirement? {
-        let found = unmet(StartRequirement.probed(for: vm, images: images) + StartRequirement.networks(for: vm), on: node).first
+    func concern(about node: NodeFacts, for vm: ClusterMachine, in state: ClusterState) -> UnmetRequirement? {
+        // Comparing the tags of each VM with all rule sets is slow, and matters only for a node with a fault.
+        let ruleSets = node.condition?.facilityFaults == nil ? [:] : state.ruleSets ?? [:]
+        let probed = StartRequirement.probed(for: vm, images: state.images ?? [:], ruleSets: ruleSets)
+        let found = unmet(probed + StartRequirement.networks(for: vm), on: node).first
         guard node.condition == nil, found?.severity ?? .unknown == .unknown else { return found }
         return UnmetRequirement(
             severity: .unknown, cause: .unknown, text: "\(node.node) does not report its condition", remedy: "Update Apus on that node.")

@@ -24,10 +24,14 @@ public enum StartRequirement: Hashable, Sendable {
 
     /// The requirements of the next start. A paused VM boots again after a failover, so it needs the same as a running one.
     ///
-    /// - Parameter images: The image library, for the volumes of CD-ROMs.
-    public static func all(for vm: ClusterMachine, images: [ImageName: LibraryImage]) -> [StartRequirement] {
+    /// - Parameters:
+    ///   - images: The image library, for the volumes of CD-ROMs.
+    ///   - ruleSets: The firewall rule sets, which can select the VM by a tag.
+    public static func all(
+        for vm: ClusterMachine, images: [ImageName: LibraryImage], ruleSets: [RuleSetName: FirewallRuleSet]
+    ) -> [StartRequirement] {
         let vm = vm.starting
-        return platform(for: vm) + networks(for: vm) + probed(for: vm, images: images)
+        return platform(for: vm) + networks(for: vm) + probed(for: vm, images: images, ruleSets: ruleSets)
     }
 
     /// The requirements that the CPU and the installed software meet.
@@ -44,7 +48,9 @@ public enum StartRequirement: Hashable, Sendable {
     }
 
     /// The requirements whose state is in the ``NodeCondition``.
-    static func probed(for vm: ClusterMachine, images: [ImageName: LibraryImage]) -> [StartRequirement] {
+    static func probed(
+        for vm: ClusterMachine, images: [ImageName: LibraryImage], ruleSets: [RuleSetName: FirewallRuleSet]
+    ) -> [StartRequirement] {
         let definition = vm.machine.definition
         var list = vm.machine.disks.map { StartRequirement.volume($0, isWritten: true) }
         for drive in definition.cdroms ?? [] {
@@ -52,7 +58,9 @@ public enum StartRequirement: Hashable, Sendable {
         }
         list.append(.systemDisk)
         list += definition.bootFiles.map(StartRequirement.file)
-        for facility in HostFacility.allCases where facility.isNeeded(by: definition) { list.append(.facility(facility)) }
+        for facility in HostFacility.allCases where facility.isNeeded(by: definition, ruleSets: ruleSets) {
+            list.append(.facility(facility))
+        }
         if let origin = vm.machine.origin { list.append(.backupRepository(origin.repository)) }
         return list
     }

@@ -95,6 +95,7 @@ extension ClusterState {
         guard machine.machine.definition.isTemplate != true else { throw .invalidSetting(VMDefinition.startRefusal(ofTemplate: name)) }
         if let obstacle = replicationObstacle(toStarting: machine) { throw .invalidSetting(obstacle) }
         if let problem = missingKeyProblem(of: machine.machine) { throw .invalidSetting(problem) }
+        if let problem = missingRuleSetProblem(of: machine.startDefinition) { throw .invalidSetting(problem) }
         // Wanting twice what is wanted already is no mistake; the effect is safe to repeat.
         if machine.desired != .running {
             if let rival = rival(of: name) { throw .sharesRoom(name, with: rival) }

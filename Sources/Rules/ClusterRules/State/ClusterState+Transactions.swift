@@ -57,6 +57,7 @@ extension Precondition {
         case .user(let name): "User \(name)"
         case .receiver(let name), .receiverSecret(let name): "Receiver \(name)"
         case .network(let name): "Network \(name)"
+        case .ruleSet(let name): "Rule set \(name)"
         case .backupPlan(let name): "Backup plan \(name)"
         case .site(let name): "Site \(name)"
         case .replication(let vm): "The replication of \(vm)"

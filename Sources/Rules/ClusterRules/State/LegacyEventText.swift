@@ -109,6 +109,7 @@ struct LegacyEventText {
             code.rawValue
         case .shareSet, .shareRemoved, .warningAcknowledged, .acknowledgmentWithdrawn, .acknowledgmentExpired: code.rawValue
         case .volumeEncryptionSet, .encryptionKeyAdded, .encryptionKeyRemoved: code.rawValue
+        case .ruleSetConfigured, .ruleSetRemoved: code.rawValue
         case .nodePartlyFenced: code.rawValue
         case .failoverPointChanged, .failoverCommitted: code.rawValue
         case .vmFailoverStarted, .vmStartFailed, .vmStartBlocked: code.rawValue

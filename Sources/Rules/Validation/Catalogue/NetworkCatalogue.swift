@@ -2,7 +2,7 @@
 public enum NetworkCatalogue {
     public static let tests = [
         networks, sameSubnet, redundancy, duplicateAddresses, linkSpeed, names, udp, tcp, firewall, mtu, loss, latency, jitter, throughput,
-        clockOffset, gratuitousARP, bridges, multicast, vlans,
+        clockOffset, gratuitousARP, bridges, multicast, vlans, vmFirewall,
     ]
 
     public static let networks = ValidationTest(
@@ -41,6 +41,10 @@ public enum NetworkCatalogue {
     public static let firewall = ValidationTest(
         .network, "firewall", "Firewall", proves: "No firewall drops traffic between the nodes.",
         needs: [.twoNodes], cure: "Add a rule that accepts the port from the other nodes, for example with nft or firewall-cmd.")
+    /// Loads trial rules on a temporary tap device.
+    public static let vmFirewall = ValidationTest(
+        .network, "vm-firewall", "VM firewall", proves: "Each node can load the firewall rules of VMs, and no service removes them.",
+        cure: "Install the Debian packages nftables and iproute2, and remove `flush ruleset` from /etc/nftables.conf.")
     public static let mtu = ValidationTest(
         .network, "mtu", "MTU", proves: "Packets of the configured MTU size pass between the tested nodes.",
         needs: [.twoNodes], cure: "Set the same MTU on all adapters and switch ports of the network.")

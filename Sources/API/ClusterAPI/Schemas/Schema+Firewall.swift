@@ -1,0 +1,20 @@
+import ClusterModel
+
+extension RuleSetName: Described {
+    /// A name is text in JSON.
+    public static var schema: Schema { .operatorName }
+}
+extension FirewallRule: Described {
+    /// A rule is one line of text in JSON.
+    public static var schema: Schema { .text(pattern: " ") }
+}
+extension FirewallPacket: Described {
+    /// The addresses are required, so they need a pattern that selects a valid example.
+    public static var notes: [String: Note] { ["source": Note(.text(pattern: "[.:]")), "destination": Note(.text(pattern: "[.:]"))] }
+}
+extension FirewallDirection: Described {}
+extension FirewallAction: Described {}
+extension FirewallRuleSet: Described {}
+extension FirewallEntry: Described {}
+extension FirewallEntry.Origin: Described {}
+extension FlowBatch: Described {}
