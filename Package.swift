@@ -350,7 +350,7 @@ let package = Package(
             "Sources/Programs/apus-diskd", ["Ceph", "ClusterModel", "DataPath", "DataPathServer", "EmulatedDisks", "ISCSI", argumentParser]),
         program("Sources/Programs/apus-heartbeat", ["ClusterModel", "Heartbeat", argumentParser]),
         program("Sources/Programs/apus-relay", ["ClusterModel", "MemoryRelay", argumentParser]),
-        program("Sources/Programs/apus-watchdog", ["ClusterModel", "Watchdog", argumentParser]),
+        program("Sources/Programs/apus-watchdog", ["ClusterModel", "ClusterRules", "Watchdog", argumentParser]),
 
         // A data centre on one machine, a simulated one, and chance that replays.
         library("Testing/Lab", ["ClusterAPI", "ClusterModel", "Executors", "NodeClient", "NodeIdentity", "Processes", "UnixSockets"]),
@@ -372,6 +372,7 @@ let package = Package(
         tests("ClusterModelTests", ["TestSupport", "ClusterModel"]),
         tests("ClusterRulesTests", ["TestSupport", "ClusterModel", "ClusterRules", "SeededRandom"]),
         tests("SimulationTests", ["TestSupport", "ClusterModel", "ClusterRules", "ReservationRules", "SeededRandom", "Simulation"]),
+        tests("WatchdogTests", ["TestSupport", "Watchdog"]),
         tests("MachineRulesTests", ["TestSupport", "ClusterModel", "MachineRules", "SeededRandom"]),
         tests("MigrationRulesTests", ["TestSupport", "ClusterModel", "MachineRules", "MigrationRules", "SeededRandom"]),
         tests("ValidationTests", ["TestSupport", "ClusterModel", "NodeHost", "NodeValidation", "SCSI", "SeededRandom", "Validation"]),

@@ -119,9 +119,34 @@ struct FailoverCoordinatorTests {
         await failOver()
         #expect(await hosts.actions == [.requestReset])
         #expect(await presence == .lost)
-        clock.advance(by: .seconds(60))
+        clock.advance(by: .seconds(62))
         await failOver()
         #expect(await presence == .fenced)
+    }
+
+    @Test("the leader wakes up when the wait for a precise watchdog ends")
+    func preciseWatchdog() async throws {
+        try await log.commit(.setWatchdog(node: n3.id, seconds: 15, isPrecise: true))
+        try await log.addNFSVolume()
+        try await loseNode()
+        await failOver()
+        let requestedAt = try #require(await coordinator.fences[n3.id]?.resetRequest?.writtenAt)
+        clock.advance(by: requestedAt + .seconds(18) - clock.now)
+        await coordinator.runOneRound()
+        #expect(await presence == .lost)
+        #expect(clock.now == requestedAt + .milliseconds(18_700))
+        await coordinator.runOneRound()
+        #expect(await presence == .fenced)
+    }
+
+    @Test("on NFS, the wait for the watchdog starts before the fence device is tried")
+    func watchdogAndFenceDevice() async throws {
+        try await log.addNFSVolume()
+        try await log.commit(.setWatchdog(node: n3.id, seconds: 30))
+        try await log.commit(.setFenceDevice(node: n3.id, device: FenceDevice(agent: "fence_ipmilan", options: [:])))
+        try await loseNode()
+        await failOver()
+        #expect(await hosts.actions.suffix(2) == [.requestReset, .powerOff])
     }
 
     @Test("a VM on NFS waits for a power-off, a reset or a confirmation, and the other VMs do not", arguments: FencingLevel.allCases)
@@ -143,7 +168,7 @@ struct FailoverCoordinatorTests {
         switch level {
         case .reservations: try await log.commit(.confirmNodeOff(node: n3.id, reason: "It is off."))
         case .agent: try await log.commit(.setFenceDevice(node: n3.id, device: FenceDevice(agent: "fence_ipmilan", options: [:])))
-        case .watchdog: clock.advance(by: .seconds(60))
+        case .watchdog: clock.advance(by: .seconds(62))
         }
         await failOver()
         #expect(await presence == .fenced)

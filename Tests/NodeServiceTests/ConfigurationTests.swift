@@ -101,7 +101,7 @@ struct ConfigurationTests {
             "watchdog:\n#  seconds: 20": [
                 "line 5: watchdog: is empty, so the watchdog is disabled. To enable it, set watchdog.device. Otherwise, remove the line."
             ],
-            "watchdog: {timeout: 20}": ["line 5: watchdog.timeout: \(unknown) Valid keys: device, seconds."],
+            "watchdog: {timeout: 20}": ["line 5: watchdog.timeout: \(unknown) Valid keys: device, seconds, precise."],
             "\(san)  secretFile: /s": ["san.user: \(noCHAP)"],
             "\(san)  user: u\n  secretfile: /s": [
                 "line 10: san.secretfile: \(unknown) Did you mean secretFile?", "san.secretFile: \(noCHAP)",

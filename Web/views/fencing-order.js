@@ -43,8 +43,8 @@ export function FencingOrder() {
       usesNFS(cluster) && h('p', 'NFS has no reservations. VMs on NFS fail over automatically only from a node with a fence device or a watchdog.'),
       h('table.is-small',
         heads({ Node: '', 'Fence agent': '', Watchdog: '' }),
-        h('tbody', report.nodes.map(({ name, agent, watchdogSeconds }) => h('tr', { key: name },
+        h('tbody', report.nodes.map(({ name, agent, watchdogSeconds, isWatchdogPrecise }) => h('tr', { key: name },
           h('th', { scope: 'row' }, h('a', { href: pageOf('nodes', name, 'fencing') }, name)),
           h('td', agent ?? 'None'),
-          h('td', watchdogSeconds ? `${watchdogSeconds} s` : 'None')))))))
+          h('td', watchdogSeconds ? `${watchdogSeconds} s${isWatchdogPrecise ? ', precise' : ''}` : 'None')))))))
 }

@@ -6,7 +6,7 @@ import Glibc
 public struct WatchdogDevice: ~Copyable {
     /// What the device can keep, which may be more than was asked for.
     public let seconds: Int
-    private let descriptor: Int32
+    let descriptor: Int32
 
     // `_IOR('W', 0, struct watchdog_info)` and `_IOWR('W', 6, int)`.
     private static let getSupport: UInt = 0x8028_5700

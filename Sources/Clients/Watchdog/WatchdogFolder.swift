@@ -11,17 +11,26 @@ public struct WatchdogFolder: Hashable, Sendable {
     public var processRecord: String { path + "/pid" }
     private var armed: String { path + "/armed" }
     private var disarm: String { path + "/disarm" }
+    private var precise: String { path + "/precise" }
+    /// The FIFO that ends the ``WatchdogHolder``.
+    var holder: String { path + "/holder" }
 
     /// For a process that is about to start.
     public func clear() {
         unlink(armed)
         unlink(disarm)
+        unlink(precise)
     }
 
     /// The device counts: after so long without being fed it resets the host.
     public func noteArmed(seconds: Int) throws(WatchdogError) { try replaceFile(armed, with: "\(seconds)") }
     /// - Returns: Nil while it does not count. Says nothing of a process that has ended since.
     public var armedSeconds: Int? { readNumber(from: armed) }
+
+    /// Records that the process never feeds the watchdog after its lease has ended.
+    public func recordPrecise() throws(WatchdogError) { try replaceFile(precise, with: "") }
+    /// Whether the last process called ``recordPrecise()``.
+    public var isPrecise: Bool { access(precise, F_OK) == 0 }
 
     public func orderDisarming() throws(WatchdogError) { try replaceFile(disarm, with: "") }
     public var isToDisarm: Bool { access(disarm, F_OK) == 0 }

@@ -63,6 +63,11 @@ extension FailoverCoordinator {
         } catch {
             let since = fences[node]?.failingSince ?? began
             fences[node]?.failingSince = since
+            if let remaining = timeUntilReset(of: node, state), remaining < .seconds(1) {
+                // The next regular round would come up to a second after the reset.
+                if await clock.sleep(for: remaining) { changes.put(()) }
+                return
+            }
             // A watchdog's time starts only after the other levels have been tried.
             let telling = Self.telling + (state.nodes[node]?.untilReset ?? .zero)
             guard clock.now - since >= telling, await isLost(node) else { return }
@@ -86,6 +91,7 @@ extension FailoverCoordinator {
         var attempt = FencingAttempt(levels: state.fencingLevels(of: node), hasNFS: hasNFS)
         var isOff = false
         while let (level, isLast) = attempt.next {
+            if level == .agent, hasNFS { await startWatchdogWait(for: node, state) }
             let outcome: FencingOutcome
             do {
                 outcome =
@@ -115,6 +121,21 @@ extension FailoverCoordinator {
             return why
         case .failed(let why): throw FenceFailure(why)
         }
+    }
+
+    /// Lets the wait for a watchdog run while the fence device is tried. A BMC that lost power with its host fails only after a timeout.
+    private func startWatchdogWait(for node: NodeID, _ state: ClusterState) async {
+        guard state.nodes[node]?.watchdogSeconds != nil, fences[node]?.resetRequest?.loss != state.nodes[node]?.lossIndex else { return }
+        do { _ = try await timeWithoutWatchdogLease(of: node, absence: nil, state) } catch {
+            logger.info("cannot write a reset request yet", metadata: ["node": "\(state.name(of: node))", "reason": "\(error)"])
+        }
+    }
+
+    /// The rest of the wait for a node's watchdog; nil if the wait has not begun or is over.
+    private func timeUntilReset(of node: NodeID, _ state: ClusterState) -> Duration? {
+        guard let fence = fences[node], let request = fence.resetRequest, let wait = state.nodes[node]?.untilReset else { return nil }
+        let remaining = max(request.writtenAt, fence.goneSince) + wait - clock.now
+        return remaining > .zero ? remaining : nil
     }
 
     /// For how long a node has been out of the ring since its last loss.

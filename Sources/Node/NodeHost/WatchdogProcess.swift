@@ -25,6 +25,9 @@ package struct WatchdogProcess: Sendable {
     /// After so long without quorum this host is reset; nil when that is not certain.
     package var armedSeconds: Int? { process == nil ? nil : folder.armedSeconds }
 
+    /// Whether the process runs and cannot feed the watchdog after its lease has ended.
+    package var isPrecise: Bool { process != nil && folder.isPrecise }
+
     /// One runs that `node.yaml` does not ask for, or not so.
     package func isMistaken(as node: NodeID) -> Bool {
         guard let process else { return false }
@@ -34,7 +37,8 @@ package struct WatchdogProcess: Sendable {
 
     private func arguments(of node: NodeID) -> [String]? {
         settings.map {
-            [
+            // Only a prefix of the arguments is compared, so the optional flag must not come last.
+            ($0.precise ? ["--precise"] : []) + [
                 "--folder", folder.path, "--device", $0.device, "--seconds", "\($0.seconds)", "--node", "\(node.rawValue)", "--lease",
                 lease.path,
             ]

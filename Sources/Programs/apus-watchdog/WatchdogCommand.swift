@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterModel
+import ClusterRules
 import Executors
 import Glibc
 import Watchdog
@@ -20,21 +21,36 @@ struct WatchdogCommand: AsyncParsableCommand {
     @Option(help: "The watchdog timeout in seconds.") var seconds: Int
     @Option(help: "The Corosync node ID of this node.") var node: UInt16
     @Option(help: "The file in which apus-heartbeat permits feeding without quorum.") var lease: String?
+    @Flag(help: "Let the kernel prevent a late feed, so that the other nodes need to wait for only one timeout.") var precise = false
 
     func run() async throws {
         // A host that shuts down asks every process to end. Machines may run for longer than this one then.
         signal(SIGTERM, SIG_IGN)
+        signal(SIGPIPE, SIG_IGN)
         let folder = WatchdogFolder(path: folder)
+        try await WatchdogHolder.stop(in: folder)
         let device = try WatchdogDevice(device, seconds: seconds)
+        let feedGuard = precise ? makeGuard(for: device, in: folder) : nil
         try folder.noteArmed(seconds: device.seconds)
         print("armed the watchdog \(self.device) with a timeout of \(device.seconds) s")
         let quorum = QuorumWatch(node: node)
         let lease = lease.map(LeaseFile.init)
+        let probe = RingProbe(node: node)
+        var quorumLease = QuorumLease()
         var wasFed: Bool?
         for await _ in ticks(every: .milliseconds(500), startsNow: true, isExact: true) {
             if folder.isToDisarm { break }
-            let isFed = await quorum.hasQuorum() || lease?.isValid == true
-            if isFed { try device.feed() }
+            let isFed: Bool
+            if let feedGuard {
+                let start = BootClock.now
+                // A message keeps Corosync busy while it decides on the quorum of a new ring.
+                let hasQuorum = if await quorum.hasQuorum(), await probe.receivesOwnMessage() { await quorum.hasQuorum() } else { false }
+                quorumLease.recordProbe(startedAt: start, succeeded: hasQuorum)
+                isFed = try feedGuard.feed(device, before: max(quorumLease.end ?? .zero, lease?.end ?? .zero))
+            } else {
+                isFed = await quorum.hasQuorum() || lease?.isValid == true
+                if isFed { try device.feed() }
+            }
             if isFed != wasFed {
                 print(isFed ? "feeding the watchdog" : "not feeding the watchdog: this node has neither quorum nor a lease")
             }
@@ -43,6 +59,20 @@ struct WatchdogCommand: AsyncParsableCommand {
         }
         try Task.checkCancellation()
         try device.disarm()
+        try await WatchdogHolder.stop(in: folder)
         print("disarmed")
+    }
+
+    /// - Returns: nil if this host cannot prevent a late feed. The watchdog then works as without `--precise`.
+    private func makeGuard(for device: borrowing WatchdogDevice, in folder: WatchdogFolder) -> FeedGuard? {
+        do throws(WatchdogError) {
+            let feedGuard = try FeedGuard()
+            try WatchdogHolder.start(holding: device, in: folder)
+            try folder.recordPrecise()
+            return feedGuard
+        } catch {
+            print("the watchdog is not precise, so the other nodes wait for two timeouts: \(error)")
+            return nil
+        }
     }
 }

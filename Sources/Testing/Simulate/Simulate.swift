@@ -14,11 +14,12 @@ struct Simulate: AsyncParsableCommand {
               apus-simulate --seeds 10000
             """)
 
-    @Option(help: "The simulation to run: log (log replication), cluster (votes, partitions and VMs), failover, ceph (RBD fencing) or all.")
+    @Option(
+        help: "The simulation to run: log (replication), cluster (votes and partitions), failover, ceph (RBD fencing), watchdog or all.")
     var storm = Storm.all
     @Option(help: "The seed to replay, or the first seed of a batch.") var seed: UInt64 = 0
     @Option(help: "The number of seeds. A batch of several seeds runs on all cores.") var seeds: Int = 1
-    @Option(help: "The steps with faults per seed. A step is one event (log, ceph), 100 ms (cluster) or 20 ms (failover).")
+    @Option(help: "The steps with faults per seed. A step is one event (log, ceph), 100 ms (cluster, watchdog) or 20 ms (failover).")
     var steps: Int = 5_000
 
     func validate() throws {
@@ -87,10 +88,10 @@ struct Simulate: AsyncParsableCommand {
 
 /// Which rules a seed is played against.
 enum Storm: String, ExpressibleByArgument, CaseIterable, Sendable {
-    case log, cluster, failover, ceph, all
+    case log, cluster, failover, ceph, watchdog, all
 
     /// The storms in it, one by one.
-    var kinds: [Storm] { self == .all ? [.log, .cluster, .failover, .ceph] : [self] }
+    var kinds: [Storm] { self == .all ? [.log, .cluster, .failover, .ceph, .watchdog] : [self] }
 
     func run(_ seed: UInt64, _ steps: Int, _ isTraced: Bool) -> StormOutcome {
         switch self {
@@ -98,6 +99,7 @@ enum Storm: String, ExpressibleByArgument, CaseIterable, Sendable {
         case .cluster, .all: ScenarioStorm.run(seed: seed, steps: steps)
         case .failover: FailoverStorm.run(seed: seed, steps: steps, isTraced: isTraced)
         case .ceph: BlocklistStorm(seed: seed, steps: steps, isTraced: isTraced).outcome
+        case .watchdog: WatchdogStorm(seed: seed, steps: steps, isTraced: isTraced).outcome
         }
     }
 }

@@ -40,12 +40,14 @@ struct FencingAttemptTests {
         }
     }
 
-    @Test("A watchdog has reset its node after twice its time out of the ring, and not a moment before")
-    func watchdog() throws {
+    @Test("A watchdog has reset its node after the lease and two timeouts, or one if it is precise", arguments: [(nil, 22), (true, 13.2)])
+    func watchdog(isPrecise: Bool?, seconds: Double) throws {
         var node = try #require(StateFixture.cluster(nodes: 3).nodes.values.first)
         #expect(node.resetByWatchdog(after: .seconds(1_000)) == .failed("The node has no watchdog."))
         node.watchdogSeconds = 10
-        for (absence, isProven) in [(nil, false), (.seconds(19.9), false), (.seconds(20), true)] as [(Duration?, Bool)] {
+        node.isWatchdogPrecise = isPrecise
+        let wait = Duration.milliseconds(Int((seconds * 1_000).rounded()))
+        for (absence, isProven) in [(nil, false), (wait - .milliseconds(1), false), (wait, true)] as [(Duration?, Bool)] {
             let hasReset = if case .proven = node.resetByWatchdog(after: absence) { true } else { false }
             #expect(hasReset == isProven)
         }

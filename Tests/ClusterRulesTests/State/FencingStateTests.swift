@@ -32,6 +32,21 @@ struct FencingStateTests {
         #expect(throws: CommandRejection.self) { try apply(.setWatchdog(node: node, seconds: 1), at: StateFixture.place(), to: &state) }
     }
 
+    @Test("A precise watchdog needs level 25, and ends with a report of an earlier release or a restart of the node")
+    func preciseWatchdog() throws {
+        var state = try StateFixture.cluster(nodes: 2)
+        let (precise, plain) = (
+            ClusterCommand.setWatchdog(node: node, seconds: 15, isPrecise: true), ClusterCommand.setWatchdog(node: node, seconds: 15)
+        )
+        #expect(precise.level == 25 && plain.level == 2)
+        for commands in [[plain], [.nodeDown(node: node, presence: .lost, reason: ""), .nodeUp(node: node)]] {
+            try apply(precise, at: StateFixture.place(), to: &state)
+            #expect(state.nodes[node]?.isWatchdogPrecise == true)
+            for command in commands { try apply(command, at: StateFixture.place(), to: &state) }
+            #expect(state.nodes[node]?.isWatchdogPrecise == nil)
+        }
+    }
+
     @Test("The initiator ports of a node outlast its failure, and their number is limited")
     func initiatorPorts() throws {
         var state = try StateFixture.cluster(nodes: 2)

@@ -23,6 +23,8 @@ public struct FencingReport: Hashable, Described {
         public var revision: Revision?
         /// Seconds without quorum after which the node's watchdog resets it. Absent if the watchdog is disabled.
         public var watchdogSeconds: Int?
+        /// True if the watchdog is precise, so that a fence waits for one timeout instead of two.
+        public var isWatchdogPrecise: Bool?
         public init(name: NodeName, agent: String?, options: [String: String], hasPassword: Bool, watchdogSeconds: Int? = nil) {
             self.name = name
             self.agent = agent

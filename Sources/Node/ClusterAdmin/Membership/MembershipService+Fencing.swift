@@ -16,6 +16,7 @@ extension MembershipService {
                 var line = FencingReport.Node(
                     name: node.name, agent: device?.agent, options: device?.options ?? [:], hasPassword: device?.password != nil,
                     watchdogSeconds: node.watchdogSeconds)
+                line.isWatchdogPrecise = node.isWatchdogPrecise
                 line.revision = state.revision(of: .fenceDevice(node: node.name))
                 return line
             })

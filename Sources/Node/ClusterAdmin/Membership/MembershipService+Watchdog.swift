@@ -13,7 +13,8 @@ extension MembershipService {
         // Whoever stops the engine disarms it, and nobody may arm it again behind his back.
         guard context.engineRuns, let member, let own = state.nodes[member.nodeID], own.presence == .up, state.hasLevel(2) else { return }
         let isMistaken = watchdog.isMistaken(as: own.id)
-        if !isMistaken {
+        // A new process feeds the watchdog when it opens the device, so the other nodes must stop relying on a precise one first.
+        if !isMistaken, own.isWatchdogPrecise != true {
             do {
                 try watchdog.start(as: own.id)
                 watchdogProblem = nil
@@ -23,8 +24,9 @@ extension MembershipService {
             }
         }
         let seconds = isMistaken ? nil : watchdog.armedSeconds
-        if own.watchdogSeconds != seconds {
-            let outcome = await context.engine.order(.setWatchdog(node: own.id, seconds: seconds), requestedBy: nil)
+        let isPrecise = seconds != nil && watchdog.isPrecise && state.hasLevel(ClusterState.preciseWatchdogLevel) ? true : nil
+        if own.watchdogSeconds != seconds || own.isWatchdogPrecise != isPrecise {
+            let outcome = await context.engine.order(.setWatchdog(node: own.id, seconds: seconds, isPrecise: isPrecise), requestedBy: nil)
             guard case .applied = outcome else { return }
             logger.notice(
                 "recorded the watchdog state in the cluster configuration",

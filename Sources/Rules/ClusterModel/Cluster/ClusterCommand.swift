@@ -32,7 +32,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     /// nil takes it away. From level 2 on.
     case setFenceDevice(node: NodeID, device: FenceDevice?)
     /// Its watchdog resets it when it is without quorum for so long; nil: it does not, or not any more. From level 2 on.
-    case setWatchdog(node: NodeID, seconds: Int?)
+    /// `isPrecise` sets ``ClusterNode/isWatchdogPrecise``, from level 25 on.
+    case setWatchdog(node: NodeID, seconds: Int?, isPrecise: Bool? = nil)
     /// A node reports the iSCSI sessions through which it uses the volumes.
     case setInitiatorPorts(node: NodeID, ports: [InitiatorPort])
     /// Levels that are not named follow in their own order. From level 2 on.
@@ -189,6 +190,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .changePower, .pauseNode(_, _, _, _, savesVMs: .some): ClusterState.operationsLevel
         case .setPolicy(_, let policy) where policy.drainDowntimeMilliseconds != nil: ClusterState.migrationLevel
         case .setPolicy(_, let policy) where policy.savesOnDrain != nil: ClusterState.operationsLevel
+        case .setWatchdog(_, _, isPrecise: .some): ClusterState.preciseWatchdogLevel
         case .setReceiver, .removeReceiver, .recordDeliveries: 3
         case .setPolicy(_, let policy) where policy.usesStartOrderOrBalancing: ClusterState.operationsLevel
         case .setPolicy, .raiseLevel, .nodeAwaited, .confirmNodeOff, .setFenceDevice, .setWatchdog, .setFencingOrder,

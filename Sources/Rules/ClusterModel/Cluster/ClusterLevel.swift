@@ -29,7 +29,7 @@
 /// - 22: failovers that end with the start, pending device changes, Secure Boot and the TPM as settings
 /// - 23: acknowledged warnings, file shares
 /// - 24: volumes on NFS, encryption at rest
-/// - 25: the VM firewall
+/// - 25: the VM firewall, precise watchdogs
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
@@ -69,6 +69,8 @@ extension ClusterState {
     public static let encryptionLevel = 24
     /// From this level on, VMs can have firewall rules.
     public static let firewallLevel = 25
+    /// From this level on, a node can report a precise watchdog.
+    public static let preciseWatchdogLevel = 25
     /// How many extents a volume of this cluster can hold.
     public var extentLimit: Int { hasLevel(Self.volumeLevel) ? VolumeLimits.extentCount : VolumeLimits.legacyExtentCount }
     /// How long, in milliseconds, a new cluster writes nothing in clear to the witness although not all nodes have said what they understand.

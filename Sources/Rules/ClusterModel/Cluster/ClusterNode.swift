@@ -34,6 +34,8 @@ public struct ClusterNode: Hashable, Sendable, Codable {
     public var fenceDevice: FenceDevice?
     /// Its watchdog resets it when it is without quorum for so long. nil where that is not certain: a node that comes up has yet to say so.
     public var watchdogSeconds: Int?
+    /// True if the watchdog expires on time and cannot be fed after the node's lease has ended. From level 25 on.
+    public var isWatchdogPrecise: Bool?
     /// The iSCSI sessions that the node reported last; nil for none. From level 22 on.
     public var initiatorPorts: [InitiatorPort]?
 

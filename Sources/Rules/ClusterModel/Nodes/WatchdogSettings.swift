@@ -6,11 +6,14 @@ public struct WatchdogSettings: Hashable, Sendable, Codable {
     public var device = "/dev/watchdog"
     /// After so long without quorum the host is reset.
     public var seconds = 15
+    /// Whether the administrator has measured that the device resets the host on time. The other nodes then wait one timeout, not two.
+    public var precise = false
 
     /// Written by hand, so that a file need only say what differs from the defaults.
     public init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         device = try container.decodeIfPresent(String.self, forKey: .device) ?? device
+        precise = try container.decodeIfPresent(Bool.self, forKey: .precise) ?? precise
         if let text = try? container.decode(String.self, forKey: .seconds), let parsed = Quantity.duration(text, in: .seconds) {
             seconds = parsed
         } else {

@@ -50,15 +50,23 @@ public struct FencingAttempt: Hashable, Sendable {
 }
 
 extension ClusterNode {
-    /// After its loss: when its watchdog has reset it for certain. Twice the time, because it notices its own loss a little later than the others do.
-    public var untilReset: Duration? { watchdogSeconds.map { .seconds(2 * $0) } }
+    /// The time from the loss of the node and its reset request until its watchdog has certainly reset it (decision 0127).
+    ///
+    /// The node can hold a lease for ``HeartbeatTiming/lease`` more. A precise watchdog expires one timeout later, and a tenth is added for
+    /// clocks of different speed. Any other watchdog can be fed once more just before it expires.
+    public var untilReset: Duration? {
+        watchdogSeconds.map { seconds in
+            isWatchdogPrecise == true
+                ? (HeartbeatTiming.lease + .seconds(seconds)) * 11 / 10 : HeartbeatTiming.lease + .seconds(2 * seconds)
+        }
+    }
 
     /// Whether its watchdog has reset it. Feeding the watchdog needs quorum or a lease from the storage heartbeat.
     ///
     /// - Parameter absence: For how long it has had neither, without a break; nil when that is not known of this loss.
     public func resetByWatchdog(after absence: Duration?) -> FencingOutcome {
         guard let watchdogSeconds, let untilReset, let absence else { return .failed("The node has no watchdog.") }
-        let seconds = untilReset.components.seconds
+        let seconds = Int((untilReset / .seconds(1)).rounded())
         guard absence >= untilReset else {
             return .failed(
                 "The watchdog resets the node after \(watchdogSeconds) s without quorum. The reset is certain \(seconds) s after the failure."

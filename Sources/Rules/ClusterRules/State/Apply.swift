@@ -47,7 +47,7 @@ public func apply(
         state.nodes[node]?.savesVMs = savesVMs
     case .confirmNodeOff(let node, let reason): try state.confirmNodeOff(node, reason, at: place)
     case .setFenceDevice(let node, let device): try state.setFenceDevice(device, of: node, at: place)
-    case .setWatchdog(let node, let seconds): try state.setWatchdog(of: node, seconds)
+    case .setWatchdog(let node, let seconds, let isPrecise): try state.setWatchdog(of: node, seconds, isPrecise: isPrecise == true)
     case .setInitiatorPorts(let node, let ports): try state.setInitiatorPorts(ports, of: node)
     case .setFencingOrder(let levels): try state.setFencingOrder(levels, at: place)
     case .setMemoryPromise(let percent): try state.setMemoryPromise(percent, at: place)

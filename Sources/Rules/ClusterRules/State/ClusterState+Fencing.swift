@@ -36,7 +36,7 @@ extension ClusterState {
     }
 
     /// Not told in the history: it is said each time that the node comes up.
-    mutating func setWatchdog(of id: NodeID, _ seconds: Int?) throws(CommandRejection) {
+    mutating func setWatchdog(of id: NodeID, _ seconds: Int?, isPrecise: Bool) throws(CommandRejection) {
         // Whoever is lost cannot take back what the others count on.
         let node = try member(id)
         guard node.presence == .up else { throw .nodeIsDown(node.name, node.presence) }
@@ -44,6 +44,7 @@ extension ClusterState {
             throw .invalidSetting("A watchdog timeout of \(seconds) s is out of range.")
         }
         nodes[id]?.watchdogSeconds = seconds
+        nodes[id]?.isWatchdogPrecise = isPrecise && seconds != nil ? true : nil
     }
 
     /// Records no event, because the ports of the kernel's initiator can change at each boot.

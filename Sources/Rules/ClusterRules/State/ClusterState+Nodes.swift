@@ -58,6 +58,7 @@ extension ClusterState {
         guard node.presence != .up else { throw .nodeIsUp(node.name) }
         nodes[id]?.presence = .up
         nodes[id]?.watchdogSeconds = nil
+        nodes[id]?.isWatchdogPrecise = nil
         if node.isRestarting == true {
             nodes[id]?.isRestarting = nil
             nodes[id]?.service = node.staysPaused == true ? .paused : .active
