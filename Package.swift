@@ -271,6 +271,12 @@ let package = Package(
                 "Restic", "SharedDisks", "SwitchoverFrames", "VMDefinitions", "VMMigration", "VMProcess", logging,
             ]),
         library(
+            "Node/ConnectionReset",
+            [
+                "ClusterAPI", "ClusterModel", "Executors", "NodeClient", "NodeContext", "NodeHost", "Processes", "QEMU", "SwitchoverFrames",
+                "VMProcess", "VMRuntime", logging,
+            ]),
+        library(
             "Node/VMBackup",
             [
                 "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "DurableFiles", "EmulatedDisks", "Executors",
@@ -325,7 +331,7 @@ let package = Package(
         library(
             "Node/NodeService",
             [
-                "ClusterAPI", "ClusterAdmin", "ClusterModel", "Executors", "Failover", "Membership", "NodeContext",
+                "ClusterAPI", "ClusterAdmin", "ClusterModel", "ConnectionReset", "Executors", "Failover", "Membership", "NodeContext",
                 "NodeHost", "NodeMonitoring", "NodeStorage", "NodeUsers", "QEMU", "SharedDisks", "SiteLink", "VMBackup", "VMImporter",
                 "VMReplication", "VMRuntime", "ValidationReport", lifecycle, logging,
             ]),
@@ -451,7 +457,9 @@ let package = Package(
         tests("CephTests", ["CCeph", "Ceph", "ClusterModel", "ReservationRules"]),
         tests("KernelDisksTests", ["TestSupport", "ClusterModel", "KernelDisks", "SCSI", "SharedDisks"]),
         tests("QEMUTests", ["TestSupport", "ClusterAPI", "ClusterModel", "QEMU", "QMP", "SeededRandom", "UnixSockets", "VMProcess"]),
-        tests("SwitchoverFramesTests", ["TestSupport", "SwitchoverFrames"]),
+        tests(
+            "SwitchoverFramesTests",
+            ["TestSupport", "ClusterAPI", "ClusterModel", "ConnectionReset", "QEMU", "SeededRandom", "SwitchoverFrames"]),
         tests(
             "SharedDisksTests",
             [

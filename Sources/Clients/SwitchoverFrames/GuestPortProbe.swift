@@ -55,7 +55,7 @@ public struct GuestPortProbe: Hashable, Sendable {
     }
 
     /// A non-blocking packet socket for one EtherType.
-    private final class Socket: Sendable {
+    final class Socket: Sendable {
         let mac: [UInt8]
         private let tap: String
         private let descriptor: Int32

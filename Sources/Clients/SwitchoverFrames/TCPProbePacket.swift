@@ -1,4 +1,4 @@
-/// The frames with which ``GuestPortProbe`` tests one TCP port from one source address (RFC 791, RFC 9293).
+/// The frames that ``GuestPortProbe`` and ``ResetProbe`` send to one TCP port from one source address (RFC 9293).
 struct TCPProbePacket: Hashable, Sendable {
     struct Endpoint: Hashable, Sendable {
         var mac: [UInt8]
@@ -11,11 +11,15 @@ struct TCPProbePacket: Hashable, Sendable {
     var source: Endpoint
     var guest: Endpoint
     var sequence: UInt32
+    var vlan: UInt16?
 
     /// Asks for a connection.
     var request: [UInt8] { frame(flags: Self.syn, sequence: sequence) }
     /// Ends the half-open connection, so that the service never sees it.
     var abort: [UInt8] { frame(flags: Self.reset, sequence: sequence &+ 1) }
+
+    /// An ACK. A guest that has no such connection responds with a reset, whose sequence number is `number`.
+    func acknowledgment(of number: UInt32) -> [UInt8] { frame(flags: Self.ack, sequence: sequence, acknowledgment: number, window: 0) }
 
     /// Interprets an IPv4 frame from the guest. Returns nil if it is no response to ``request``.
     func result(of frame: [UInt8]) -> GuestPortProbe.Result? {
@@ -28,17 +32,23 @@ struct TCPProbePacket: Hashable, Sendable {
         return tcp[13] & (Self.syn | Self.reset | Self.ack) == Self.syn | Self.ack ? .open : .closed
     }
 
-    private func frame(flags: UInt8, sequence: UInt32) -> [UInt8] {
+    private func frame(flags: UInt8, sequence: UInt32, acknowledgment: UInt32 = 0, window: UInt16 = 8_192) -> [UInt8] {
         let addresses = source.address + guest.address
-        // 40 bytes, do not fragment, TTL 64, protocol 6.
-        var ip: [UInt8] = [0x45, 0, 0, 40, 0, 0, 0x40, 0, 64, 6, 0, 0] + addresses
-        ip.replaceSubrange(10..<12, with: Self.checksum(ip))
-        var tcp = Self.bytes(source.port) + Self.bytes(guest.port) + Self.bytes(sequence)
-        // No acknowledgment, no options, a window of 8 KiB.
-        tcp += [0, 0, 0, 0, 0x50, flags, 0x20, 0, 0, 0, 0, 0]
+        var tcp = Self.bytes(source.port) + Self.bytes(guest.port) + Self.bytes(sequence) + Self.bytes(acknowledgment)
+        tcp += [0x50, flags] + Self.bytes(window) + [0, 0, 0, 0]
+        // The pseudo-headers of both IP versions have the same sum.
         tcp.replaceSubrange(16..<18, with: Self.checksum(addresses + [0, 6, 0, 20] + tcp))
-        let parts: [[UInt8]] = [guest.mac, source.mac, [0x08, 0], ip, tcp, Array(repeating: 0, count: 6)]
+        let tag = vlan.map { [0x81, 0] + Self.bytes($0) } ?? []
+        let parts: [[UInt8]] = [guest.mac, source.mac, tag, Self.ipHeader(addresses), tcp, Array(repeating: 0, count: 6)]
         return Array(parts.joined())
+    }
+
+    /// The EtherType and the IP header for 20 bytes of TCP, with a hop limit of 64 (RFC 791, RFC 8200).
+    private static func ipHeader(_ addresses: [UInt8]) -> [UInt8] {
+        guard addresses.count == 8 else { return [0x86, 0xdd, 0x60, 0, 0, 0, 0, 20, 6, 64] + addresses }
+        var header: [UInt8] = [0x45, 0, 0, 40, 0, 0, 0x40, 0, 64, 6, 0, 0] + addresses
+        header.replaceSubrange(10..<12, with: checksum(header))
+        return [0x08, 0] + header
     }
 
     private static func bytes(_ value: some FixedWidthInteger) -> [UInt8] { withUnsafeBytes(of: value.bigEndian) { Array($0) } }

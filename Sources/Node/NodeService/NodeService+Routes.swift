@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterAdmin
 import ClusterModel
+import ConnectionReset
 import NodeContext
 import NodeHost
 import NodeMonitoring
@@ -31,6 +32,7 @@ extension NodeService {
         add(SetupService.routes) { try $0.requireCluster().setup }
         add(PlacementService.routes) { try $0.requireCluster().placement }
         add(ProtectionMonitor.routes) { try $0.requireCluster().protection }
+        add(ConnectionResetService.routes) { try $0.requireCluster().connections }
         add(PairingService.routes) { try $0.requireCluster().sites }
         add(UserService.routes) { try $0.requireCluster().users }
         add(BackupService.routes) { try $0.requireCluster().backups }

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterAdmin
 import ClusterModel
+import ConnectionReset
 import Executors
 import Failover
 import Foundation
@@ -57,6 +58,7 @@ public struct NodeService: Service {
         let failover: FailoverCoordinator
         let notifier: Notifier
         let imports: ImportService
+        let connections: ConnectionResetService
         let setup: SetupService
     }
 
@@ -131,6 +133,7 @@ public struct NodeService: Service {
                     environment: environment, context: context, machines: machines, storage: storage, volumes: access,
                     followMigration: { [machines] in try await machines.followMigration($0) }),
                 notifier: Notifier(context: context, logger: logger), imports: try ImportService(machines: machines),
+                connections: ConnectionResetService(machines: machines),
                 setup: SetupService(environment: environment, context: context, membership: membership, volumes: volumes))
             context.delegate.use(storage, environment.gate)
             try await context.open(for: membership, machineGroup: host.machineUser.groupID, now: Date(), logger: logger)
@@ -186,6 +189,7 @@ public struct NodeService: Service {
                     group.addTask { await cluster.replication.run() }
                     group.addTask { await cluster.condition.run() }
                     group.addTask { await cluster.failover.run() }
+                    group.addTask { await cluster.connections.run() }
                     group.addTask { await cluster.notifier.run() }
                     group.addTask { await cluster.protection.run() }
                 }

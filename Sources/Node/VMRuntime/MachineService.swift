@@ -81,6 +81,9 @@ package struct MachineService: MachinePart, OwnerRouting {
     /// Those that have a QEMU here.
     package var running: [VMName] { get async { await roster.askAll { await $0.local != nil }.filter(\.value).keys.sorted() } }
 
+    /// The QEMU processes on this node, including those of incoming migrations.
+    package var localMachines: [LocalMachine] { get async { await roster.askActive { await $0.local }.values.compactMap(\.self) } }
+
     // MARK: Whose machine it is
 
     /// The controller of a machine that is this node's, as far as is known.

@@ -19,6 +19,8 @@ public struct MachineProcess: Sendable {
     public let generationID: UUID?
     /// The accelerator that it runs with, whatever the node uses for new VMs by now.
     public let acceleration: Acceleration
+    /// Whether it continues a guest from a migration or a saved state, instead of booting it.
+    public let continuesGuest: Bool
 
     private init(folder: MachineFolder, handle: ProcessHandle, user: MachineUser, arguments: [String]) {
         self.folder = folder
@@ -28,8 +30,11 @@ public struct MachineProcess: Sendable {
         layout = HardwareLayout(arguments: arguments)
         generationID = GenerationIDDevice.id(in: arguments)
         acceleration = zip(arguments, arguments.dropFirst()).contains { $0 == "-accel" && $1 == "kvm" } ? .kvm : .tcg
+        continuesGuest = arguments.contains("-incoming")
     }
 
+    /// Distinguishes it from other processes with the same ID.
+    public var identity: ProcessIdentity { handle.identity }
     public var processID: Int32 { handle.identity.processID }
 
     /// Starts QEMU as `user` and returns when it has built the machine: disks are open, both monitors answer, no guest code has run.

@@ -24,6 +24,7 @@ actor VMController: ManagedVM {
         didSet {
             // A bulk copy belongs to one QEMU.
             if local !== oldValue { cancelCopy(because: "its QEMU process has ended") }
+            tools.processChanges.put(())
             changes.signal()
         }
     }

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Executors
 import NodeContext
 import NodeHost
 import NodeStorage
@@ -22,6 +23,8 @@ package struct MachineTools: Sendable {
     package var siteMoves: [SiteMoveControl] { environment.jobs.running(.siteMove).compactMap { $0.detail as? SiteMoveControl } }
     let certificateWarning = CertificateWarning()
     let readiness = ReadinessMonitor()
+    /// Receives an element when a QEMU process starts or ends. It has one reader.
+    package let processChanges = Inbox<Void>(keepsLast: true)
     package let heartbeat: HeartbeatProcess
     let secondSite: any SecondSite
     /// Whether no write of this host can still reach the extents.

@@ -88,6 +88,10 @@ package enum VMSettings {
             "onCrash", "On crash", .value(\.onCrash, .choice("valid policy")), default: "restart", applies: .immediately,
             "Action when the guest hangs, QEMU exits unexpectedly or the node fails."),
         .init(
+            "resetConnections", "Reset connections", .optional(\.resetsConnections, .boolean, nilMeans: true), json: "resetsConnections",
+            level: 25, applies: .immediately, "Whether the guest's TCP connections are reset after a failover, so that clients do not hang."
+        ),
+        .init(
             "backupFreeze", "Freeze for backups", .optional(\.freezesForBackup, .boolean, nilMeans: true), json: "freezesForBackup",
             level: 11, applies: .immediately, "Whether the guest agent freezes the guest's file systems for a backup."),
         .init(
