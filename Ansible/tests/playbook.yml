@@ -8,7 +8,7 @@
       description: !unsafe "Größe 🚀 {{ 6 * 7 }}"
       tags: [web-shop]
       disks: [{name: root}]
-      networks: [{name: lan, bridge: br0, mac: "52:54:00:00:00:01"}]
+      networks: [{name: lan, bridge: br0, mac: "52:54:00:00:00:01", rules: ["in accept tcp port 22,80"]}]
   tasks:
     - name: Preview the creation
       apus.cluster.vm: &create

@@ -50,6 +50,8 @@ struct ModelCluster {
         switch action {
         case .setNetwork(let network, let old): inventory.networks = inventory.networks.filter { $0 != old } + [network]
         case .removeNetwork(let network): inventory.networks.removeAll { $0 == network }
+        case .setRuleSet(let new, let old): inventory.ruleSets = inventory.ruleSets.filter { $0 != old } + [new]
+        case .removeRuleSet(let old): inventory.ruleSets.removeAll { $0 == old }
         case .setBackupPlan(var plan, let old):
             if plan.timeZone.isEmpty { plan.timeZone = "Asia/Tokyo" }
             inventory.backupPlans = inventory.backupPlans.filter { $0.withoutS3Settings != old?.withoutS3Settings } + [plan]

@@ -106,7 +106,8 @@ struct PlanTests {
     @Test(
         "fields.yaml contains every field that the reader accepts",
         arguments: [
-            "", "kind: network,", "kind: backup-plan,", "policy: {x: 1},", "disks: [{x: 1}],", "networks: [{x: 1}],", "cloudInit: {x: 1},",
+            "", "kind: network,", "kind: rule-set,", "kind: backup-plan,", "policy: {x: 1},", "disks: [{x: 1}],", "networks: [{x: 1}],",
+            "cloudInit: {x: 1},",
         ])
     func coverage(context: String) throws {
         let lists = try ModelCluster().problems("{\(context) x: 1}").compactMap { $0.firstMatch(of: /Valid fields: (.*)\./)?.1 }
@@ -119,7 +120,11 @@ struct PlanTests {
     func sequences(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
         var cluster = try ModelCluster(
-            "{kind: network, name: office, uplink: eth0}\n--- {name: vm, memory: 1G, disks: [{name: a, size: 8M}]}")
+            """
+            {kind: network, name: office, uplink: eth0}
+            --- {kind: rule-set, name: base}
+            --- {name: vm, memory: 1G, disks: [{name: a, size: 8M}]}
+            """)
         let documents = try ModelCluster.fieldDocuments().filter { $0.contains("name: vm, memory") && !$0.contains(/uuid|\{name: b\}/) }
         for _ in 0..<20 {
             let state = ["present", "running", "stopped"][random.below(3)]
@@ -229,6 +234,10 @@ struct PlanTests {
         "kind: network\nname: lan\nstate: absent": "3: state: Cannot delete network lan",
         "kind: network\nname: b\nuplink: eth0\nvlan: 20": "4: vlan: Network lan already",
         "kind: network\nname: b\nuplink: eth0\nvlan: 5000": "4: vlan:",
+        "kind: rule-set\nname: b\nrules:\n- in drop\n- in allow": "5: rules[1]: \"in allow\" is not a valid firewall rule",
+        "kind: rule-set\nname: b\nrules: [in accept tcp port 80,443]": "3: rules[1]: A comma separates",
+        "kind: rule-set\nname: b\npriority: 1001": "3: priority:",
+        "name: a\nmemory: 1G\nnetworks: [{name: a, network: lan, ruleSets: [nope]}]": "3: networks[0].ruleSets: There is no rule set",
         "kind: backup-plan\nname: b": "1: repository:",
         "kind: backup-plan\nname: b\nrepository: /b\nvms: []": "4: vms:",
         "kind: backup-plan\nname: b\nrepository: /b\nvms: nope": "4: vms:",

@@ -3,6 +3,8 @@
 --- {kind: network, name: office}
 --- {kind: network, name: office, isolated: true, note: "Büro: 2nd floor"}
 --- {kind: network, name: office, uplink: spare0, vlan: 20}
+--- {kind: rule-set, name: base}
+--- {kind: rule-set, name: base, description: "Büro: all", priority: 5, tags: [Shop, web], rules: ["IN accept 6 port 80,443", "out drop to 2001:DB8::/32"]}
 --- {name: dc, memory: 64M, disks: [{name: root}], image: media, volume: csv1}
 --- {name: win, memory: 64M, guest: windows, cdrom: media, disks: [{name: c, size: 8M}]}
 --- {name: win, memory: 64M, guest: windows, cdrom: [media, empty], disks: [{name: c}], secureBootKeys: 2023, clock: utc, vnc: false}
@@ -27,6 +29,8 @@
 --- {name: vm, memory: 64M, disks: [{name: a}], networks: [{name: lan, bridge: br0, mac: 52-54-00-AA-00-01, macFilter: false, queues: 2}]}
 --- {name: vm, memory: 64M, disks: [{name: a}], networks: [{name: lan, bridge: br0, addresses: [192.0.2.10, "2001:DB8::/64"], rate: 100 Mbit/s}]}
 --- {name: vm, memory: 64M, disks: [{name: a}], networks: [{name: wan, network: office, vlans: [30-39, 21]}, {name: lan, bridge: br0}]}
+--- {name: vm, memory: 64M, disks: [{name: a}], networks: [{name: lan, bridge: br0, ruleSets: [base], rules: ["in accept tcp port 22,80", in accept icmp]}]}
+--- {name: vm, memory: 64M, disks: [{name: a}], networks: [{name: lan, bridge: br0, inbound: drop, outbound: accept}]}
 --- {name: vm, memory: 64M, disks: [{name: a, bus: SATA}], networks: [{name: lan, bridge: br0, model: e1000e}]}
 --- {name: vm, memory: 64M, disks: [{name: a, size: 16M, iops: 500, bandwidth: 50 MiB/s}]}
 --- {name: vm, memory: 64M, disks: [{name: b, size: 8M, thin: true}, {name: a}]}
@@ -47,4 +51,5 @@
 --- {kind: backup-plan, name: nightly, repository: /REPOSITORY, tag: unused, keep: "48h, 7d", verify: false, appendOnly: false}
 --- {kind: backup-plan, name: nightly, state: absent}
 --- {kind: network, name: office, state: absent}
+--- {kind: rule-set, name: base, state: absent}
 --- {name: win, state: absent}

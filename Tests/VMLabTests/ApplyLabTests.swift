@@ -42,6 +42,7 @@ struct ApplyLabTests {
             let rejected = [
                 ["rita", "", "requires the role operator"],
                 ["otto", "{kind: network, name: lan}", "f.yaml:2: Create network lan: This operation requires the role administrator"],
+                ["otto", "{kind: rule-set, name: web}", "Create rule set web: This operation requires the role administrator"],
                 ["otto", "{kind: backup-plan, name: b, repository: \(shell.folder)/b}", "requires the role administrator"],
                 ["otto", "{name: new, \(base), image: \(shell.folder)/f.yaml}", "specify a file on a node"],
                 ["otto", "{name: hidden, \(base), firmware: {kernel: \(shell.folder)/f.yaml}}", "specify a file on a node"],
@@ -49,6 +50,7 @@ struct ApplyLabTests {
                 ["otto", "{name: hidden, \(base), tags: shop}", "add or remove the tag shop"],
                 ["tom", "{name: hidden, \(base)}", "Create VM hidden: Permission denied"],
                 ["tom", "{name: hidden, state: running}", "There is no VM hidden"],
+                ["tom", "{kind: rule-set, name: web, state: absent}", "Permission denied"],
                 ["tom", "{kind: network, name: lan, state: absent}", "Permission denied"],
             ]
             for row in rejected { try await shell.refuse(Self.apply("\(allowed)\n--- \(row[1])") + Self.remote(row[0]), with: row[2]) }

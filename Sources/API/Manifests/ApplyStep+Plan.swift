@@ -11,6 +11,10 @@ extension ApplyStep {
             self.init(old == nil ? .create : .update, .network, new.name)
             changes = Self.differences(new.fields, from: old?.fields)
             (before, after) = (old.map(ManifestWriter.yaml), ManifestWriter.yaml(of: new))
+        case .setRuleSet(let new, let old):
+            self.init(old == nil ? .create : .update, .ruleSet, new.name)
+            changes = Self.differences(new.fields, from: old?.fields) + Self.differences(new.rules, from: old?.rules ?? [])
+            (before, after) = (old.map(ManifestWriter.yaml), ManifestWriter.yaml(of: new))
         case .setBackupPlan(let new, let old):
             self.init(old == nil ? .create : .update, .backupPlan, new.name)
             changes = Self.differences(new.fields, from: old?.fields)
@@ -43,6 +47,9 @@ extension ApplyStep {
         case .removeBackupPlan(let old):
             self.init(.delete, .backupPlan, old.name)
             before = ManifestWriter.yaml(of: old)
+        case .removeRuleSet(let old):
+            self.init(.delete, .ruleSet, old.name)
+            before = ManifestWriter.yaml(of: old)
         case .removeNetwork(let old):
             self.init(.delete, .network, old.name)
             before = ManifestWriter.yaml(of: old)
@@ -54,6 +61,17 @@ extension ApplyStep {
         let verb = action.rawValue.prefix(1).uppercased() + action.rawValue.dropFirst()
         let noun = kind == .vm ? "VM" : kind.rawValue.replacing("-", with: " ")
         self.init(action: action, kind: kind, name: name.rawValue, summary: "\(verb) \(noun) \(name)")
+    }
+
+    /// Removals have their old position, and additions their new one.
+    private static func differences(_ new: [FirewallRule], from old: [FirewallRule]) -> [String] {
+        let difference = new.difference(from: old)
+        return (difference.removals + difference.insertions).map {
+            switch $0 {
+            case .remove(let index, let rule, _): "remove rule \(index + 1): \(rule)"
+            case .insert(let index, let rule, _): "add rule \(index + 1): \(rule)"
+            }
+        }
     }
 
     private static func differences(_ new: [ManifestField], from old: [ManifestField]?) -> [String] {

@@ -9,6 +9,7 @@ import Yams
 enum ManifestObject {
     case vm(DesiredVM)
     case network(Desired<NetworkName, ClusterNetwork>)
+    case ruleSet(Desired<RuleSetName, FirewallRuleSet>)
     case backupPlan(Desired<BackupPlanName, BackupPlan>)
 }
 
@@ -20,13 +21,13 @@ extension DefinitionReader {
             return nil
         }
         let top = Dictionary(mapping.map { ($0.key.scalar?.string.lowercased() ?? "", $0.value) }) { first, _ in first }
-        let kind = value(top, "kind", "vm, network or backup-plan") { ConfigurationKind(rawValue: $0.lowercased()) }
+        let kind = value(top, "kind", "vm, network, rule-set or backup-plan") { ConfigurationKind(rawValue: $0.lowercased()) }
         guard problems.isEmpty else { return nil }
         switch kind ?? .vm {
         case .vm: return vm(root, top, lineOffset, id).map(ManifestObject.vm)
         case .network: return network(root, lineOffset).map(ManifestObject.network)
         case .backupPlan: return backupPlan(root, lineOffset).map(ManifestObject.backupPlan)
-        case .ruleSet: return nil
+        case .ruleSet: return ruleSet(root, lineOffset).map(ManifestObject.ruleSet)
         }
     }
 
@@ -82,7 +83,7 @@ extension DefinitionReader {
         }
     }
 
-    // MARK: Networks and backup plans
+    // MARK: Networks, rule sets and backup plans
 
     private mutating func network(_ root: Node, _ lineOffset: Int) -> Desired<NetworkName, ClusterNetwork>? {
         guard let fields = fields(of: root, path: "", allowed: ["kind", "name", "state", "uplink", "vlan", "isolated", "note"]),
@@ -97,6 +98,21 @@ extension DefinitionReader {
         check(network.mistake, "note")
         network.isIsolated = flag(fields, "isolated") == true ? true : nil
         return Desired(name: name, value: network, source: source(lineOffset))
+    }
+
+    private mutating func ruleSet(_ root: Node, _ lineOffset: Int) -> Desired<RuleSetName, FirewallRuleSet>? {
+        guard let fields = fields(of: root, path: "", allowed: ["kind", "name", "state", "description", "priority", "tags", "rules"]),
+            let name: RuleSetName = requiredName(fields)
+        else { return nil }
+        if isAbsent(fields) { return Desired(name: name, value: nil, source: source(lineOffset)) }
+        var ruleSet = FirewallRuleSet(name: name, description: text(fields, "description"))
+        check(ruleSet.problem, "description")
+        ruleSet.priority = value(fields, "priority", "a number such as 100") { Int($0) } ?? ruleSet.priority
+        check(ruleSet.problem, "priority")
+        ruleSet.tags = (fields["tags"].flatMap { words($0, path: "tags") } ?? []).compactMap { parsedName($0, "tags") }
+        check(ruleSet.problem, "tags")
+        ruleSet.rules = fields["rules"].map { rules($0, path: "rules") } ?? []
+        return Desired(name: name, value: ruleSet, source: source(lineOffset))
     }
 
     private mutating func backupPlan(_ root: Node, _ lineOffset: Int) -> Desired<BackupPlanName, BackupPlan>? {

@@ -31,6 +31,7 @@ extension Manifest {
                     switch object {
                     case .vm(let vm): vms.append(vm)
                     case .network(let network): networks.append(network)
+                    case .ruleSet(let ruleSet): ruleSets.append(ruleSet)
                     case .backupPlan(let plan): backupPlans.append(plan)
                     }
                 } catch {

@@ -5,15 +5,16 @@ import VMDefinitions
 
 /// Writes objects as configuration files, without secrets.
 public enum ManifestWriter {
-    /// One file for each network, complete VM and backup plan. Applying them to the same cluster changes nothing.
+    /// One file for each network, rule set, complete VM and backup plan. Applying them to the same cluster changes nothing.
     public static func files(of inventory: ClusterInventory) -> [ConfigurationFile] {
         let networks = inventory.networks.map { ConfigurationFile(name: "networks/\($0.name).yaml", text: yaml(of: $0)) }
+        let ruleSets = inventory.ruleSets.map { ConfigurationFile(name: "rule-sets/\($0.name).yaml", text: yaml(of: $0)) }
         let plans = inventory.backupPlans.map { ConfigurationFile(name: "backup-plans/\($0.name).yaml", text: yaml(of: $0)) }
         let vms = inventory.vms.filter { $0.machine.isIncomplete != true && !$0.isManagedByReplication }.map { vm in
             let text = yaml(of: vm.latestDefinition) + yaml(of: vm.policy ?? MachinePolicy())
             return ConfigurationFile(name: "vms/\(vm.machine.name).yaml", text: text, tags: vm.latestDefinition.tags)
         }
-        return networks + vms + plans
+        return networks + ruleSets + vms + plans
     }
 
     static func yaml(of definition: VMDefinition) -> String {
@@ -33,6 +34,12 @@ public enum ManifestWriter {
         "kind: network\n" + lines([ManifestField("name", network.name.rawValue)] + network.fields)
     }
 
+    static func yaml(of ruleSet: FirewallRuleSet) -> String {
+        let rules =
+            ruleSet.rules.isEmpty ? "rules: []\n" : "rules:\n" + ruleSet.rules.map { "  - \(VMDefinitionFile.plain("\($0)"))\n" }.joined()
+        return "kind: rule-set\n" + lines([ManifestField("name", ruleSet.name.rawValue)] + ruleSet.fields) + rules
+    }
+
     static func yaml(of plan: BackupPlan) -> String {
         "kind: backup-plan\n" + lines([ManifestField("name", plan.name.rawValue)] + plan.fields)
     }
@@ -42,7 +49,7 @@ public enum ManifestWriter {
     }
 }
 
-/// A setting of a policy, network or backup plan.
+/// A setting of a policy, network, rule set or backup plan.
 struct ManifestField: Hashable {
     let key: String
     /// nil if the setting has no value.
@@ -79,6 +86,16 @@ extension ClusterNetwork {
         [
             ManifestField("uplink", uplink), ManifestField("vlan", vlan?.description), ManifestField("isolated", "\(isIsolated == true)"),
             ManifestField("note", note),
+        ]
+    }
+}
+
+extension FirewallRuleSet {
+    /// The settings other than the rules.
+    var fields: [ManifestField] {
+        [
+            ManifestField("description", description), ManifestField("priority", "\(priority)"),
+            ManifestField("tags", list: tags.map(\.rawValue)),
         ]
     }
 }

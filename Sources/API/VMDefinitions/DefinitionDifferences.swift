@@ -31,7 +31,8 @@ extension VMDefinition {
             lines.append("disk \(disk.name): " + (parts + Self.arguments(VMSettings.disk, of: disk)).joined(separator: ", "))
         }
         for adapter in interfaces {
-            let parts = [adapter.link] + Self.arguments(VMSettings.adapter, of: adapter)
+            let rules = adapter.rules.map { [counted($0.count, "firewall rule")] } ?? []
+            let parts = [adapter.link] + Self.arguments(VMSettings.adapter, of: adapter) + rules
             lines.append("network \(adapter.name): " + parts.joined(separator: ", "))
         }
         return lines + cloudInitDifferences(from: nil)

@@ -93,6 +93,8 @@ package struct DefinitionReader {
         case .script: userData(node, path: path).map { [$0] }
         case .yaml: network(node, path: path).map { [$0] }
         case _ where setting.key == "firmware" && node.scalar == nil: nil
+        case _ where setting.key == "rules":
+            node.sequence?.isEmpty == true ? nil : rules(node, path: path).map(\.description)
         case _ where setting.isList && node.scalar == nil: words(node, path: path)
         default: scalar(node, path: path).map(setting.words)
         }

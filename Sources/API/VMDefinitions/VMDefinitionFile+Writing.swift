@@ -36,6 +36,7 @@ extension VMDefinitionFile {
             case .yaml where EmbeddedYAML.isPlain(text): return ["\(indent)\(key):"] + indented(text)
             case .yaml, .script: return block(key, text, indent: indent)
             case .prose where text.contains("\n"): return block(key, text, indent: indent)
+            case _ where key == "rules": return ["\(indent)\(key):"] + words.map { "\(indent)  - \(doubleQuoted($0))" }
             default: return ["\(indent)\(key): \(setting.inlineYAML(words))"]
             }
         }

@@ -55,8 +55,9 @@ public enum VMDefinitionFile {
         func refusal(_ message: String, line: Int = 1) -> DefinitionErrors {
             DefinitionErrors([DefinitionProblem(fileName: fileName, line: line, field: "", message: message)])
         }
-        guard text.utf8.count <= maximumByteCount else {
-            throw refusal("the file has \(text.utf8.count) bytes, but the limit for a definition is \(maximumByteCount).")
+        let size = text.utf8.count
+        guard size <= maximumByteCount || size <= maximumByteCountWithRules && byteCountWithoutRules(of: text) <= maximumByteCount else {
+            throw refusal("the file has \(size) bytes, but the limit for a definition is \(maximumByteCount).")
         }
         if let line = PastedText.codeFence(in: text) {
             throw refusal("this line is a Markdown code fence, not part of the definition. Remove all such lines.", line: line)

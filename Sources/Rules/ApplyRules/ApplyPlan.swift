@@ -23,13 +23,14 @@ public struct ApplyPlan: Sendable {
     public enum PruneScope: Hashable, Sendable {
         /// The VMs with this tag.
         case tag(MachineTag)
-        /// All VMs, networks and backup plans.
+        /// All VMs, networks and backup plans, and all rule sets if the manifest describes any.
         case all
     }
 
     /// One request to the cluster. `from` is the value that the plan was compared with.
     public enum Action: Hashable, Sendable {
         case setNetwork(ClusterNetwork, from: ClusterNetwork?)
+        case setRuleSet(FirewallRuleSet, from: FirewallRuleSet?)
         case stopVM(VMName, force: Bool)
         /// `immediate` contains the part of the change that needs no restart.
         case changeVM(VMDefinition, from: VMDefinition, immediate: VMDefinition)
@@ -42,6 +43,7 @@ public struct ApplyPlan: Sendable {
         case deleteVM(VMDefinition)
         case removeBackupPlan(BackupPlan)
         case removeNetwork(ClusterNetwork)
+        case removeRuleSet(FirewallRuleSet)
     }
 
     /// An action and the document that causes it.

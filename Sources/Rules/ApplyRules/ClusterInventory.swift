@@ -11,6 +11,8 @@ public struct ClusterInventory: Sendable {
     public var relocatedVMs: [RelocatedVM] = []
     /// The VM networks, sorted by name.
     public var networks: [ClusterNetwork] = []
+    /// The firewall rule sets, in the order of evaluation.
+    public var ruleSets: [FirewallRuleSet] = []
     /// The backup plans, sorted by name.
     public var backupPlans: [BackupPlan] = []
     /// All nodes, including those that did not respond.

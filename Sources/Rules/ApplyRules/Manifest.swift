@@ -1,11 +1,13 @@
 import ClusterModel
 
-/// The VMs, networks and backup plans that a set of configuration files describes.
+/// The VMs, networks, rule sets and backup plans that a set of configuration files describes.
 public struct Manifest: Sendable {
     /// The VMs, in the order of the files.
     public var vms: [DesiredVM] = []
     /// The networks, in the order of the files.
     public var networks: [Desired<NetworkName, ClusterNetwork>] = []
+    /// The firewall rule sets, in the order of the files.
+    public var ruleSets: [Desired<RuleSetName, FirewallRuleSet>] = []
     /// The backup plans. A plan whose document omits the time zone has an empty one.
     public var backupPlans: [Desired<BackupPlanName, BackupPlan>] = []
 
@@ -13,7 +15,7 @@ public struct Manifest: Sendable {
     public init() {}
 }
 
-/// A network or backup plan as a document describes it.
+/// A network, rule set or backup plan as a document describes it.
 public struct Desired<Name: OperatorName, Value: Sendable>: Sendable {
     package var name: Name
     /// nil if the object must not exist.

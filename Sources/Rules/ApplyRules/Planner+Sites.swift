@@ -35,11 +35,11 @@ extension Planner {
         }
     }
 
-    /// Whether a network is needed by a replica, a test copy, or a VM that came from another site and is not in the manifest.
-    func isNeededByOtherSite(_ network: NetworkName) -> Bool {
+    /// Whether an object is needed by a replica, a test copy, or a VM that came from another site and is not in the manifest.
+    func isNeededByOtherSite(where isUsed: (VMDefinition) -> Bool) -> Bool {
         let (origins, described) = (remoteOrigins, Set(manifest.vms.map(\.name)))
         return inventory.vms.contains { vm in
-            guard let definition = definitions[vm.machine.name], definition.uses(network) else { return false }
+            guard let definition = definitions[vm.machine.name], isUsed(definition) else { return false }
             return vm.isManagedByReplication || origins[definition.id] != nil && !described.contains(definition.name)
         }
     }

@@ -8,6 +8,8 @@ struct Planner {
     var plan = ApplyPlan()
     /// The networks that exist after the plan.
     var networks: [NetworkName: ClusterNetwork] = [:]
+    /// The firewall rule sets that exist after the plan.
+    var ruleSets: [RuleSetName: FirewallRuleSet] = [:]
     /// The VMs that exist after the plan.
     var definitions: [VMName: VMDefinition] = [:]
     /// The VM that has each MAC address at some time during the plan.
@@ -17,6 +19,7 @@ struct Planner {
     mutating func run() -> ApplyPlan {
         rejectDuplicates(manifest.vms.map { ("VM \($0.name)", $0.source) })
         rejectDuplicates(manifest.networks.map { ("Network \($0.name)", $0.source) })
+        rejectDuplicates(manifest.ruleSets.map { ("Rule set \($0.name)", $0.source) })
         rejectDuplicates(manifest.backupPlans.map { ("Backup plan \($0.name)", $0.source) })
         let targets = plan.problems.isEmpty ? matchVMs() : []
         guard plan.problems.isEmpty else { return plan }
@@ -24,12 +27,14 @@ struct Planner {
         let obsolete = obsoleteVMs(targets)
         let kept = targets.filter { $0.desired.state != .absent }
         planNetworks()
+        planRuleSets()
         planDefinitions(kept, deleting: obsolete.map(\.status))
         let startOrder = planPolicies(kept)
         planBackups()
         for target in startOrder { planStart(target) }
         for vm in obsolete { planDeletion(of: vm.status, vm.source) }
         planRemovals()
+        planRuleSetRemovals()
         reportRemoteVMs()
         return plan
     }
@@ -79,7 +84,7 @@ struct Planner {
         }
         for network in inventory.networks where isObsolete(network.name, in: manifest.networks) {
             let source = manifest.networks.first { $0.name == network.name }?.source
-            if source == nil, isNeededByOtherSite(network.name) {
+            if source == nil, isNeededByOtherSite(where: { $0.uses(network.name) }) {
                 plan.notices.append("Network \(network.name) is not pruned, because VMs of another site use it.")
                 continue
             }

@@ -56,7 +56,8 @@ struct ApplyRun: Sendable {
         let manifest: Manifest
         do { manifest = try Manifest(files: request.files) { ids[$0] ?? UUID() } } catch { throw APIError(.invalid, error.description) }
         // Even a plan without steps would reveal the settings of these objects.
-        if scope.caller.sight != nil, let source = manifest.networks.first?.source ?? manifest.backupPlans.first?.source {
+        let sources = manifest.networks.map(\.source) + manifest.ruleSets.map(\.source) + manifest.backupPlans.map(\.source)
+        if scope.caller.sight != nil, let source = sources.first {
             throw APIError(.forbidden, source.describe(scope.caller.refusal(of: Endpoints.networks.description).message))
         }
         return manifest

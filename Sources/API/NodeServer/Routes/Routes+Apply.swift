@@ -14,7 +14,7 @@ extension Routes {
 }
 
 extension RequestScope {
-    /// The VMs, networks and backup plans that the caller can see. The definitions include secrets, so that they can be compared.
+    /// The objects that the caller can see. The definitions include secrets, so that they can be compared.
     func configuredObjects() async throws(APIError) -> ClusterInventory {
         var inventory = ClusterInventory()
         inventory.vms = try await node.call(Endpoints.machines).compactMap { vm in
@@ -24,6 +24,7 @@ extension RequestScope {
             return visible
         }
         inventory.networks = try await list(Endpoints.networks).map(\.network)
+        inventory.ruleSets = try await list(Endpoints.ruleSets).map(\.ruleSet)
         inventory.backupPlans = try await list(Endpoints.backupPlans).map(\.plan)
         return inventory
     }

@@ -100,7 +100,7 @@ struct CreateMachine: RemoteCommand {
         }
         do {
             // The extra byte lets the parser detect a file that is too large.
-            data = try InputFile.read(file, limit: VMDefinitionFile.maximumByteCount + 1)
+            data = try InputFile.read(file, limit: VMDefinitionFile.maximumByteCountWithRules + 1)
         } catch {
             throw CommandFailure(
                 message: "\(name) cannot be read: \(InputFile.reason(error)) `apus vm create --help` shows a minimal definition.")
