@@ -36,6 +36,7 @@ struct Apus: AsyncParsableCommand {
             BackupCommand.self,
             ReplicaCommand.self,
             NetworkCommand.self,
+            FirewallCommand.self,
             ShareCommand.self,
             SiteCommand.self,
             ApplyCommand.self,

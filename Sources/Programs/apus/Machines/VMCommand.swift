@@ -22,7 +22,7 @@ struct VMCommand: AsyncParsableCommand {
             SetMachine.self, EditMachine.self, SwitchToVirtio.self,
             RenameMachine.self, CloneMachine.self, DeployTemplate.self, BackUpMachine.self, MoveDisks.self, ConvertDisks.self,
             EncryptVM.self, DecryptVM.self, DeleteDisk.self, CancelRemoval.self,
-            SnapshotCommand.self,
+            SnapshotCommand.self, VMFirewallCommand.self,
             MigrateMachine.self, MoveMachine.self,
             Delete.self,
             RestoreMachine.self,
