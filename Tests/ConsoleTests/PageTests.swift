@@ -4,18 +4,6 @@ import Testing
 
 extension ConsoleTests {
     @Suite struct PageTests {
-        /// A way to look at a page.
-        private struct Look {
-            var size: Browser.Size
-            var appearance: Browser.Appearance
-            /// What those before do not tell.
-            var aspect: Browser.Aspect
-            static let all = [
-                Look(size: .desk, appearance: .light, aspect: .all), Look(size: .desk, appearance: .dark, aspect: .colours),
-                Look(size: .phone, appearance: .light, aspect: .layout),
-            ]
-        }
-
         /// Machines as blocks in a node, and disks as blocks on a volume: each stands in a table, too.
         private static let pictures = ".rack, .extents"
 

@@ -1,5 +1,6 @@
 import { generalBackupActions } from '../actions/backups.js'
 import { clusterActions } from '../actions/cluster.js'
+import { createRuleSet } from '../actions/firewall.js'
 import { addImage } from '../actions/images.js'
 import { importVMs } from '../actions/imports.js'
 import { machineActions } from '../actions/machines.js'
@@ -90,6 +91,7 @@ const pages = [
   { label: 'Storage', icon: 'storage', to: pageOf('storage') },
   { label: 'Images', icon: 'image', to: pageOf('images') },
   { label: 'Networks', icon: 'network', to: pageOf('networks') },
+  { label: 'Firewall', icon: 'firewall', to: pageOf('firewall') },
   { label: 'Validation reports', icon: 'report', to: pageOf('reports') },
   { label: 'Tasks', icon: 'tasks', to: pageOf('tasks'), isForSome: true },
   { label: 'Events', icon: 'events', to: pageOf('events'), isForSome: true },
@@ -112,7 +114,7 @@ const pages = [
  */
 const globalActions = (cluster, session) => [
   ...clusterActions(cluster, session).flat().filter(action => action.to),
-  importVMs(cluster, session), addImage(session), createNetwork(session), addShare(session),
+  importVMs(cluster, session), addImage(session), createNetwork(session), createRuleSet(session), addShare(session),
   ...generalBackupActions(session).filter(({ label }) => label.endsWith('…')),
   { label: 'Add user…', to: pageOf('add-user'), reason: refusal(session, 'administrator') },
 ]

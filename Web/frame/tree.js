@@ -27,6 +27,7 @@ export function Tree() {
       h(Icon, { name: icon }), h('span', label), count))
   if (!session?.cluster) return h('nav.tree', { 'aria-label': 'Node' }, h('ul',
     leaf(pageOf(), 'node', session?.node ?? 'This node'),
+    leaf(pageOf('firewall'), 'firewall', 'Firewall'),
     leaf(pageOf('reports'), 'report', 'Validation reports'),
     !mayNot && leaf(pageOf('users'), 'user', 'Users')))
   const ofMachines = [
@@ -70,7 +71,7 @@ export function Tree() {
 const count = value => h('span.count', typeof value === 'number' ? grouped(value) : value)
 
 /** These stand for what lies below them, too: a machine, the fence device of a node, a report. */
-const roofs = /^#\/(machines|nodes\/[^/]+|reports|receivers|users)$/
+const roofs = /^#\/(machines|nodes\/[^/]+|firewall|reports|receivers|users)$/
 
 /** @param {string} to @param {string} here */
 const isCurrent = (to, here) => to === here || roofs.test(to) && here.startsWith(`${to}/`)

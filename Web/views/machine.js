@@ -20,6 +20,7 @@ import { MachineSummary, RecentEvents } from './machine-summary.js'
 import { Missing } from './missing.js'
 import { MoveHistory } from './move-history.js'
 import { Snapshots } from './snapshots.js'
+import { VMFirewall } from './vm-firewall.js'
 
 /**
  * @typedef {object} Tab
@@ -41,6 +42,7 @@ const migrations = { part: 'migrations', title: 'Migrations', show: machine => h
 const vmTabs = [
   { title: 'Summary', show: machine => h(MachineSummary, { machine }) },
   { part: 'hardware', title: 'Hardware', show: machine => h(MachineHardware, { machine }) },
+  { part: 'firewall', title: 'Firewall', show: machine => h(VMFirewall, { machine }) },
   {
     part: 'usage', title: 'Usage history',
     show: ({ machine: { definition } }) => h('section', h(History, { subject: definition.id, tops: { memory: definition.memoryMiB * 2 ** 20 } })),

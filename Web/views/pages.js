@@ -21,6 +21,7 @@ import { DeployTemplate } from '../wizards/deploy-template.js'
 import { Drain } from '../wizards/drain.js'
 import { EditCloudInit } from '../wizards/edit-cloud-init.js'
 import { Fencing } from '../wizards/fencing.js'
+import { RuleSetEditor, VMFirewallEditor } from '../wizards/firewall.js'
 import { ImportVMs } from '../wizards/import.js'
 import { JoinCluster } from '../wizards/join-cluster.js'
 import { Move } from '../wizards/move.js'
@@ -53,6 +54,7 @@ import { Balance } from './balance.js'
 import { DeletedMachines } from './deleted-machines.js'
 import { Events } from './events.js'
 import { FencingOrder } from './fencing-order.js'
+import { Firewall } from './firewall.js'
 import { ImagesPage } from './images.js'
 import { Imports } from './imports.js'
 import { Machine } from './machine.js'
@@ -121,6 +123,8 @@ const guarded = {
   'add-repository': ['administrator', 'add backup repositories'],
   'create-network': ['administrator', 'create networks'],
   'networks/edit': ['administrator', 'edit networks'],
+  'create-rule-set': ['administrator', 'create rule sets'],
+  'firewall/edit': ['administrator', 'edit rule sets'],
   balancing: ['administrator', 'configure automatic balancing'],
   'site-token': ['administrator', 'create pairing tokens'],
   'add-site': ['administrator', 'pair sites'],
@@ -135,6 +139,7 @@ const guarded = {
   'create-machine': ['operator', 'create VMs'],
   'machines/change': ['operator', 'edit VMs'],
   'machines/cloud-init': ['operator', 'edit VMs'],
+  'machines/edit-firewall': ['operator', 'edit firewall settings'],
   'machines/clone': ['operator', 'clone VMs'],
   'machines/deploy': ['operator', 'create VMs'],
   'machines/move-disks': ['operator', 'move VM disks'],
@@ -150,7 +155,7 @@ const guarded = {
 const forSomeMachines = [
   'machines', 'machines/change', 'machines/screen', 'machines/serial', 'deleted-machines', 'move', 'events', 'password', 'second-factor',
   'tasks', 'apply', 'what-if', 'replication', 'move-stopped', 'machines/cloud-init',
-  'machines/hardware', 'machines/usage', 'machines/snapshots', 'machines/migrations',
+  'machines/hardware', 'machines/usage', 'machines/snapshots', 'machines/migrations', 'machines/firewall',
 ]
 
 /**
@@ -191,6 +196,7 @@ export function pageAt([place = '', name, part], query) {
       if (!name) return h(Machines)
       if (part === 'change') return h(ChangeMachine, { key, name })
       if (part === 'cloud-init') return h(EditCloudInit, { key, name })
+      if (part === 'edit-firewall') return h(VMFirewallEditor, { key, name })
       if (part === 'move-disks') return h(MoveDisks, { key, name })
       if (part === 'convert-disks') return h(ConvertDisks, { key, name })
       if (part === 'clone') return h(CloneMachine, { key, name })
@@ -212,6 +218,8 @@ export function pageAt([place = '', name, part], query) {
       return h(Storage, { volume: name })
     case 'networks': return part === 'edit' ? h(NetworkEditor, { key, name }) : h(Networks)
     case 'create-network': return h(NetworkEditor, { key })
+    case 'firewall': return part === 'edit' ? h(RuleSetEditor, { key, name }) : h(Firewall, { name })
+    case 'create-rule-set': return h(RuleSetEditor, { key })
     case 'events': return h(Events)
     case 'receivers': return name ? h(ChangeReceiver, { key, name }) : h(Receivers)
     case 'directory': return h(Directory)

@@ -12,6 +12,8 @@ export const helpSections = {
 
   machines: 'managing-vms.md',
   'machines/hardware': 'vm-definitions.md#fields',
+  'machines/firewall': 'firewall.md#counters-and-traces',
+  'machines/edit-firewall': 'firewall.md#rules-for-one-adapter',
   'machines/usage': 'monitoring.md#usage-history',
   'machines/snapshots': 'managing-vms.md#snapshots',
   'machines/backups': 'backups.md#restore-a-vm',
@@ -65,6 +67,9 @@ export const helpSections = {
   shares: 'nas.md#mount-a-share',
   networks: 'networks.md',
   'create-network': 'networks.md',
+  firewall: 'firewall.md',
+  'firewall/edit': 'firewall.md#rule-syntax',
+  'create-rule-set': 'firewall.md#rule-sets',
 
   backups: 'backups.md',
   'backups/edit': 'backups.md#change-a-plan',
