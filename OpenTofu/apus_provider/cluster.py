@@ -114,12 +114,14 @@ def _file(document: Document) -> api.File:
 
 def _references(document: Document) -> Iterator[str]:
     networks: list[Any] = [adapter.get("network") for adapter in document.get("networks", [])]
+    rule_sets: list[Any] = [name for adapter in document.get("networks", []) for name in adapter.get("ruleSets", [])]
     vms: list[Any] = [document.get("from"), *document.get("vms", []), *document.get("policy", {}).get("after", [])]
     yield from (f"network {name}".lower() for name in networks if name)
+    yield from (f"rule-set {name}".lower() for name in rule_sets)
     yield from (f"vm {name}".lower() for name in vms if name)
 
 
 def _with_attribute_names(error: ApusError) -> ApusError:
     """Removes the file and line from each problem, because the user has never seen that file."""
-    location = r"(?m)^(?:vm|network|backup-plan) .*?:\d+: ([\w.\[\]]+: )?"
+    location = r"(?m)^(?:vm|network|rule-set|backup-plan) .*?:\d+: ([\w.\[\]]+: )?"
     return type(error)(re.sub(location, lambda match: snake_case(match[1] or ""), str(error)), error.code)

@@ -18,10 +18,11 @@ from .cluster import Cluster
 from .data_sources import DATA_SOURCES
 from .network import Network
 from .resource import Instance, PartialCreation, Resource
+from .rule_set import RuleSet
 from .schema import UNKNOWN, Attribute, Attributes, conform, has_unknown
 from .vm import VM
 
-RESOURCES: dict[str, type[Resource]] = {"apus_vm": VM, "apus_network": Network, "apus_backup_plan": BackupPlan}
+RESOURCES: dict[str, type[Resource]] = {"apus_vm": VM, "apus_network": Network, "apus_rule_set": RuleSet, "apus_backup_plan": BackupPlan}
 SOURCES = {f"apus_{source.key}": source for source in DATA_SOURCES}
 PROVIDER = (
     Attribute("urls", "string", "Addresses of the nodes, such as https://n1:7061. The default is APUS_URL.", "option", "list"),

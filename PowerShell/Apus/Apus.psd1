@@ -19,7 +19,8 @@
         'Get-ApusVMCheckpoint', 'Remove-ApusVMCheckpoint', 'Restore-ApusVMCheckpoint', 'Complete-ApusVMFailover',
         'Start-ApusVMFailover', 'Stop-ApusVMFailover', 'Add-ApusVMHardDiskDrive', 'Set-ApusVMHardDiskDrive',
         'Connect-ApusVMNetworkAdapter', 'Enable-ApusVMReplication', 'Get-ApusVMReplication', 'Remove-ApusVMReplication',
-        'Sync-ApusVMReplication', 'Move-ApusVMStorage', 'Get-ApusVolume', 'New-ApusVolume', 'Remove-ApusVolume'
+        'Sync-ApusVMReplication', 'Move-ApusVMStorage', 'Get-ApusVolume', 'New-ApusVolume', 'Remove-ApusVolume',
+        'Get-ApusRuleSet', 'Remove-ApusRuleSet', 'Set-ApusRuleSet', 'Get-ApusVMFirewall', 'Test-ApusVMFirewall'
     )
     CmdletsToExport = @()
     VariablesToExport = @()

@@ -38,6 +38,24 @@ Test-Case 'Set-ApusVM changes only the given settings, and text stays text' {
     Remove-ApusVM local -Force
 }
 
+Test-Case 'Firewall rule sets' {
+    $packet = @{ Protocol = 'TCP'; Port = 22; Source = '192.0.2.7'; Destination = '192.0.2.10' }
+    Assert-Equal (Test-ApusVMFirewall web @packet).IsAccepted True
+    Assert-Equal (Set-ApusRuleSet Shop -Tag shop -Rule 'in accept tcp port 80,443' -Notes first).VMs web
+    $trace = Get-ApusVM web | Test-ApusVMFirewall @packet
+    Assert-Equal ($trace.IsAccepted, $trace.Origin) 'False Policy'
+    $set = Set-ApusRuleSet shop -Rule ((Get-ApusRuleSet shop).Rules + 'in accept tcp port 22')
+    Assert-Equal ($set.Tags + $set.Rules.Count + $set.Notes + $set.Priority) 'shop 2 first 100'
+    $trace = Test-ApusVMFirewall web @packet
+    Assert-Equal ($trace.IsAccepted, $trace.RuleSet, $trace.Position) 'True shop 2'
+    Assert-Equal (Test-ApusVMFirewall web -Protocol ICMP -Source 2001:db8::7 -Destination 2001:db8::10).IsAccepted False
+    Assert-Equal (Get-ApusVMFirewall web | Where-Object RuleSet).Rule $set.Rules
+    Assert-Failure invalid 'allow' { Set-ApusRuleSet shop -Rule 'in allow' }
+    Assert-Equal (Get-ApusRuleSet | Set-ApusRuleSet -Tag @()).VMs ''
+    Get-ApusRuleSet | Remove-ApusRuleSet -Force
+    Assert-Equal @(Get-ApusRuleSet; Get-ApusVMFirewall web).Count 0
+}
+
 Test-Case '-WhatIf changes nothing, and a removal needs confirmation' {
     $before = (Get-ApusEvent -Newest 1).Id
     Start-ApusVM web -WhatIf

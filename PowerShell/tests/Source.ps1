@@ -56,7 +56,7 @@ Test-Case 'Each cmdlet has an approved verb, help, and -WhatIf if it changes som
     $verbs = (Get-Verb).Verb
     foreach ($command in $commands) {
         $help = Get-Help $command.Name -Full
-        $isReadOnly = $command.Verb -in 'Get', 'Wait' -or $command.Name -like '*onnect-ApusCluster'
+        $isReadOnly = $command.Verb -in 'Get', 'Wait' -or $command.Name -like '*onnect-ApusCluster' -or $command.Name -eq 'Test-ApusVMFirewall'
         $problems = @(
             if ($command.Verb -notin $verbs) { 'unapproved verb' }
             if (-not $help.examples.example) { 'no example' }

@@ -118,6 +118,10 @@ $script:Kinds = @{
         Noun = 'network'; Cmdlet = 'Get-ApusNetwork'; Parameters = 'Network'
         List = { Invoke-Route 'GET /v1/cluster/networks' | ConvertTo-Output Network }
     }
+    RuleSet = @{
+        Noun = 'rule set'; Cmdlet = 'Get-ApusRuleSet'; Parameters = 'RuleSet'
+        List = { Invoke-Route 'GET /v1/cluster/rule-sets' | ConvertTo-Output RuleSet }
+    }
     BackupPlan = @{
         Noun = 'backup plan'; Cmdlet = 'Get-ApusBackupPlan'; Parameters = 'Plan'
         List = { Invoke-Route 'GET /v1/cluster/backups' | ConvertTo-Output BackupPlan }

@@ -148,6 +148,33 @@ $script:OutputTypes = @{
             VMs = ConvertTo-List $networkStatus.machines
             Notes = $networkStatus.network.note
         } }
+    RuleSet = { param($ruleSetStatus) [ordered] @{
+            Name = $ruleSetStatus.ruleSet.name
+            Priority = $ruleSetStatus.ruleSet.priority
+            Tags = ConvertTo-List $ruleSetStatus.ruleSet.tags
+            Rules = ConvertTo-List $ruleSetStatus.ruleSet.rules
+            VMs = ConvertTo-List $ruleSetStatus.vms
+            Notes = $ruleSetStatus.ruleSet.description
+        } }
+    FirewallRule = { param($firewallCounter) [ordered] @{
+            VMName = $null
+            AdapterName = $null
+            Origin = ConvertTo-PascalCase $firewallCounter.entry.origin
+            RuleSet = $firewallCounter.entry.ruleSet
+            Position = $firewallCounter.entry.position
+            Rule = $firewallCounter.entry.rule
+            Packets = $firewallCounter.packets
+            Bytes = $firewallCounter.bytes
+        } }
+    FirewallTrace = { param($firewallTrace) [ordered] @{
+            VMName = $null
+            AdapterName = $firewallTrace.adapter
+            IsAccepted = $firewallTrace.entry.rule -notmatch '^\w+ drop'
+            Origin = ConvertTo-PascalCase $firewallTrace.entry.origin
+            RuleSet = $firewallTrace.entry.ruleSet
+            Position = $firewallTrace.entry.position
+            Rule = $firewallTrace.entry.rule
+        } }
     BackupPlan = { param($backupPlanStatus) [ordered] @{
             Name = $backupPlanStatus.plan.name
             Repository = $backupPlanStatus.plan.repository
