@@ -14,6 +14,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     case liveAdapters = "live-adapters"
     case devicePause = "pause-with-devices"
     case guestLoad = "guest-load"
+    case firewall
     case quick = "quick-8G-1G-active"
     case drain = "drain-8-machines"
     case serviceMemory = "apusd-memory-20-machines"
@@ -67,7 +68,7 @@ enum Benchmark: String, CaseIterable, Sendable {
             case .devicePause: PairPlan(pairs: 20, pairsPerBoot: 10)
             case .drain: PairPlan(pairs: 6, pairsPerBoot: 6)
             case .guestLoad: PairPlan(pairs: 24, pairsPerBoot: 6)
-            case .cephDisk, .localDisk, .localDirectory, .encryptedDisk: PairPlan(pairs: 12, pairsPerBoot: 4)
+            case .cephDisk, .localDisk, .localDirectory, .encryptedDisk, .firewall: PairPlan(pairs: 12, pairsPerBoot: 4)
             case .failoverHeld, .failoverTaken, .failoverUnderLoad: PairPlan(pairs: 9, pairsPerBoot: 9)
             default: PairPlan(pairs: 9, pairsPerBoot: 3)
             }
@@ -87,7 +88,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     var stage: Stage {
         switch self {
         case .control, .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .liveAdapters, .devicePause, .guestLoad, .quick, .drain,
-            .serviceMemory, .diskPath,
+            .serviceMemory, .diskPath, .firewall,
             .thinDisk, .backup, .warmImport:
             .machines
         case .memoryStream: .stream
@@ -239,6 +240,7 @@ struct Bench: Sendable {
         case .liveAdapters: try await adapterGap(benchmark)
         case .devicePause: try await devicePause(benchmark)
         case .guestLoad, .cephDisk, .localDisk, .localDirectory, .encryptedDisk: try await guestLoad(benchmark)
+        case .firewall: try await firewallLoad(benchmark)
         case .quick: try await quickMigration(benchmark)
         case .drain: try await drain(benchmark)
         case .serviceMemory: try await serviceMemory(benchmark)

@@ -10,14 +10,9 @@ extension Bench {
         let metrics = LoadMetric.all(on: storage, diskGoal: .ratioAtLeast(benchmark.stage == .directoryVMs ? 0.95 : 0.8))
         let prefix = isEncrypted ? "encrypted" : benchmark == .localDirectory ? "directory" : storage.hasSAN ? "guest" : "\(storage)"
         func rates(_ side: some Side) async throws -> [String: Double] {
-            let command =
-                [side.lab.tools.client, "load", GuestShape.address, "--seconds", "0.2"] + metrics.flatMap { ["--only", $0.key] }
-            let result = try await side.whileRunning { try await side.lab.client.exec(command, seconds: 300) }
-            return try decode(result, "apus-lab-client load")
+            try await side.whileRunning { try await LoadMetric.rates(of: metrics, in: side.lab) }
         }
-        var sampler = PairSampler<[String: Double], [String: Double]>(benchmark.rawValue, progress: progress) { ours, peer in
-            metrics.map { "\($0.key) \(shortNumber(ours[$0.key] ?? 0))/\(shortNumber(peer[$0.key] ?? 0))" }.joined(separator: ", ")
-        }
+        var sampler = LoadMetric.sampler(of: metrics, for: benchmark, progress: progress)
         for count in plan(benchmark).boots {
             try await withPausedGuests(guest, apus, virsh) {
                 // In the first pass, the guest fills its disk and TCG translates its code.
@@ -35,11 +30,17 @@ extension Bench {
 }
 
 /// A measurement of `apus-lab-client load`, and its row.
-private struct LoadMetric {
+struct LoadMetric {
     var key: String
     var name: String
     var unit: String
     var goal: Goal?
+
+    static let network = [
+        LoadMetric(key: "receiveMbit", name: "net-receive", unit: "Mbit/s", goal: .level),
+        LoadMetric(key: "sendMbit", name: "net-send", unit: "Mbit/s", goal: .level),
+        LoadMetric(key: "requests", name: "net-requests", unit: "requests/s"),
+    ]
 
     static func all(on storage: LabStorage, diskGoal: Goal) -> [LoadMetric] {
         let random = ["read", "write"].flatMap { operation in
@@ -48,11 +49,20 @@ private struct LoadMetric {
         let sequential = ["read", "write"].map {
             LoadMetric(key: "\($0)MB", name: "disk-\($0)-sequential", unit: "MB/s", goal: storage == .local ? diskGoal : nil)
         }
-        let network = [
-            LoadMetric(key: "receiveMbit", name: "net-receive", unit: "Mbit/s", goal: .level),
-            LoadMetric(key: "sendMbit", name: "net-send", unit: "Mbit/s", goal: .level),
-            LoadMetric(key: "requests", name: "net-requests", unit: "requests/s"),
-        ]
         return storage.hasSAN ? network + random : random + sequential
+    }
+
+    /// Measures the running guest of a lab, and returns the rates by key.
+    static func rates(of metrics: [LoadMetric], in lab: Lab) async throws -> [String: Double] {
+        let command = [lab.tools.client, "load", GuestShape.address, "--seconds", "0.2"] + metrics.flatMap { ["--only", $0.key] }
+        return try decode(await lab.client.exec(command, seconds: 300), "apus-lab-client load")
+    }
+
+    static func sampler(
+        of metrics: [LoadMetric], for benchmark: Benchmark, progress: @escaping @Sendable (String) -> Void
+    ) -> PairSampler<[String: Double], [String: Double]> {
+        PairSampler(benchmark.rawValue, progress: progress) { ours, peer in
+            metrics.map { "\($0.key) \(shortNumber(ours[$0.key] ?? 0))/\(shortNumber(peer[$0.key] ?? 0))" }.joined(separator: ", ")
+        }
     }
 }
