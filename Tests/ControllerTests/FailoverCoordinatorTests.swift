@@ -130,7 +130,8 @@ struct FailoverCoordinatorTests {
         try await log.addNFSVolume()
         try await loseNode()
         await failOver()
-        let requestedAt = try #require(await coordinator.fences[n3.id]?.resetRequest?.writtenAt)
+        let fence = await coordinator.fences[n3.id]
+        let requestedAt = try #require(fence?.resetRequest?.writtenAt)
         clock.advance(by: requestedAt + .seconds(18) - clock.now)
         await coordinator.runOneRound()
         #expect(await presence == .lost)
