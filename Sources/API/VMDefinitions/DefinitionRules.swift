@@ -67,6 +67,7 @@ public enum DefinitionRules {
         bootProblems(definition, into: &found)
         interfaceProblems(definition.interfaces, into: &found)
         found.problems += deviceModelProblems(in: definition)
+        found.problems += firewallProblems(in: definition)
         found.problems += cloudInitProblems(in: definition)
         found.addUnparsable(VMSettings.vm, of: definition, in: "")
         for (index, disk) in definition.disks.prefix(maximumDisks).enumerated() {

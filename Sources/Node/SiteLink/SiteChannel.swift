@@ -19,7 +19,15 @@ package struct SiteChannel: Sendable {
     var remoteLevel: Int?
 
     /// Rejects a VM whose hardware the other site would ignore. The VM would start there with other devices or PCI addresses.
-    package func requireSupport(for definition: VMDefinition) throws(APIError) {
+    ///
+    /// - Parameter ruleSets: The firewall rule sets that select the VM by a tag.
+    package func requireSupport(for definition: VMDefinition, ruleSets: [RuleSetName]) throws(APIError) {
+        if !ruleSets.isEmpty || definition.interfaces.contains(where: \.hasFirewallSettings), remoteLevel ?? 0 < ClusterState.firewallLevel
+        {
+            throw APIError(
+                .refused,
+                "Site \(site.name) runs an older version of Apus that would run \(definition.name) without its firewall. Update that site.")
+        }
         if definition.level >= ClusterState.hardwareLevel, remoteLevel ?? 0 < definition.level {
             throw APIError(
                 .refused,

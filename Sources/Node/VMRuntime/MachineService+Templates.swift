@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Foundation
 import NodeContext
 import VMDefinitions
@@ -13,7 +14,8 @@ extension MachineService {
         do { definitions = try request.definitions(from: template, among: existing) } catch { throw self.error(.invalid, "\(error)") }
         var created: [VMStatus] = []
         var unstarted: [(name: String, cause: APIError)] = []
-        for definition in definitions {
+        let state = await registry.state
+        for definition in definitions.map({ state?.definition($0, filteredLike: template) ?? $0 }) {
             Job.current?.update { $0.title = "Deploying VMs from \(name) (\(created.count + 1) of \(definitions.count))" }
             do { created.append(try await clone(template, as: definition, volume: request.volume)) } catch {
                 guard !created.isEmpty else { throw error }

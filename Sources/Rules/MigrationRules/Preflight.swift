@@ -17,12 +17,15 @@ public struct PreflightFacts: Hashable, Sendable {
     public var acceleration: Acceleration
     /// Whether the running VM has enlarged ``VirtioQueues``.
     public var hasEnlargedQueues: Bool
+    /// The cluster's firewall rule sets.
+    public var ruleSets: [RuleSetName: FirewallRuleSet]
 
     public init(
         machine: VirtualMachine, state: VMRunState, owner: NodeName?, source: NodeFacts, destination: NodeFacts,
         machinesOnDestination: [VMName], isMigrating: Bool, layout: HardwareLayout? = nil, acceleration: Acceleration? = nil,
-        hasEnlargedQueues: Bool = false
+        hasEnlargedQueues: Bool = false, ruleSets: [RuleSetName: FirewallRuleSet] = [:]
     ) {
+        self.ruleSets = ruleSets
         self.hasEnlargedQueues = hasEnlargedQueues
         self.acceleration = acceleration ?? source.acceleration
         self.machine = machine
@@ -62,7 +65,7 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
     let guest = RunningGuest(
         host: facts.source.node, layout: facts.layout?.rawValue, acceleration: facts.acceleration, cpuVendor: facts.source.cpuVendor,
         hasEnlargedQueues: facts.hasEnlargedQueues)
-    reasons += refusals(toRun: definition, as: guest, on: facts.destination, named: destination.rawValue)
+    reasons += refusals(toRun: definition, as: guest, on: facts.destination, named: destination.rawValue, ruleSets: facts.ruleSets)
     if order.postCopy {
         for node in [facts.source, facts.destination] where !node.acceptsPostCopy {
             reasons.append(
@@ -106,8 +109,13 @@ public struct RunningGuest: Hashable, Sendable, Codable {
 
 /// Why the QEMU, CPUs, memory or networks of a node do not suit a VM; empty if they do.
 ///
-/// - Parameter guest: nil if the VM boots on the node.
-public func refusals(toRun definition: VMDefinition, as guest: RunningGuest?, on node: NodeFacts, named destination: String) -> [String] {
+/// - Parameters:
+///   - guest: nil if the VM boots on the node.
+///   - ruleSets: The firewall rule sets of the node's cluster.
+public func refusals(
+    toRun definition: VMDefinition, as guest: RunningGuest?, on node: NodeFacts, named destination: String,
+    ruleSets: [RuleSetName: FirewallRuleSet] = [:]
+) -> [String] {
     let vm = definition.name
     var reasons: [String] = []
     if !node.machineTypes.contains(definition.machineType) {
@@ -156,6 +164,11 @@ public func refusals(toRun definition: VMDefinition, as guest: RunningGuest?, on
             return node.lack(for: adapter).map { "\(destination) \($0). \(cure)" }
         }
     ).sorted()
+    if let fault = node.condition?.facilityFaults?[HostFacility.firewall.rawValue], fault.severity == .blocking,
+        definition.hasFirewall(with: ruleSets)
+    {
+        reasons.append("\(destination) \(fault.problem). \(fault.remedy)")
+    }
     return reasons
 }
 

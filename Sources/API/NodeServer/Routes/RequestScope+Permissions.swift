@@ -28,6 +28,16 @@ extension RequestScope {
         if let tag = decisive.first { try requireAdministrator(to: "add or remove the tag \(tag), because it controls access to VMs") }
     }
 
+    /// Only administrators change which rule sets select an existing VM. Other users can create a VM with such a tag, so that clones
+    /// of a filtered VM are filtered too.
+    private func requireMayRetag(_ tags: Set<MachineTag>) async throws {
+        guard !tags.isEmpty else { return }
+        for set in try await node.call(Endpoints.ruleSets).map(\.ruleSet) {
+            guard let tag = set.tags.first(where: tags.contains) else { continue }
+            try requireAdministrator(to: "add or remove the tag \(tag), because it selects the firewall rule set \(set.name)")
+        }
+    }
+
     /// New VMs inherit the tags of their template, unless the request has its own.
     func requireMayDeploy(_ request: DeployRequest) async throws {
         guard case .user(_, let role, _) = caller, role < .administrator else { return }
@@ -46,6 +56,7 @@ extension RequestScope {
         let changed = Set(now.tags ?? []).symmetricDifference(request.definition.tags ?? [])
         guard let sight else {
             try await requireMayTag(changed)
+            try await requireMayRetag(changed)
             return request
         }
         if request.policy != nil { throw Self.refusal(of: "change the high availability policy of a VM", to: user) }
@@ -60,6 +71,7 @@ extension RequestScope {
             }
         }
         if request.definition.widensSenders(of: now) { throw Self.refusal(of: "allow a VM to send from more addresses", to: user) }
+        if request.definition.changesFirewall(of: now) { throw Self.refusal(of: "change the firewall of a VM", to: user) }
         let images = Set((request.definition.cdroms ?? []).compactMap(\.image)).subtracting(sight.images).sorted()
         if let image = images.first { throw Self.refusal(of: "insert the image \(image) into a CD-ROM drive", to: user) }
         var request = request
@@ -85,6 +97,19 @@ extension VMDefinition {
             if adapter.hasMACFilter != true, old.map({ $0.hasMACFilter == true }) ?? true { return true }
             return isLimited && (old?.link != adapter.link || old?.addresses != adapter.addresses)
         }
+    }
+
+    /// Whether the firewall settings differ, or the guest could avoid them with another adapter or network.
+    func changesFirewall(of known: VMDefinition) -> Bool {
+        guard known.interfaces.contains(where: \.hasFirewallSettings) else { return interfaces.contains(where: \.hasFirewallSettings) }
+        func hasEqual(_ adapter: VMInterface, in definition: VMDefinition) -> Bool {
+            definition.interfaces.contains { $0.link == adapter.link && $0.hasSameFirewall(as: adapter) }
+        }
+        let keepsSettings = interfaces.allSatisfy { adapter in
+            hasEqual(adapter, in: known) && known.interfaces.first { $0.name == adapter.name }?.hasSameFirewall(as: adapter) != false
+        }
+        // After the removal of the last filtered adapter, a second request could add an unfiltered one.
+        return !keepsSettings || !known.interfaces.allSatisfy { !$0.hasFirewallSettings || hasEqual($0, in: self) }
     }
 
     /// What ``visible(to:)`` leaves out for readers.

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import DiskImages
 import Foundation
 import Logging
@@ -116,7 +117,7 @@ enum FileBackup {
             // The VM may have been encrypted while the backup waited for the lock.
             try checkEncryption(vm, request)
             let machine = vm.local?.machine ?? vm.stored.machine
-            let files = BackupFiles(of: machine.definition, in: folder)
+            let files = await BackupFiles(of: vm.registry.state?.definitionForBackup(machine.definition) ?? machine.definition, in: folder)
             do {
                 // First: files of which nobody knows would stay for ever.
                 try vm.update { $0.backup = folder }

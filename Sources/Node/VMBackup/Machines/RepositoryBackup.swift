@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import DiskImages
 import Executors
 import Foundation
@@ -75,8 +76,9 @@ enum RepositoryBackup {
             definition.cdroms = definition.cdroms?.map { _ in CDROMDrive(image: nil) }
             progress.begin(total: definition.disks.reduce(0) { $0 + $1.byteCount })
             let place = vm.configuration.directories.runtime + "/backups/" + definition.id.uuidString
-            let text = VMDefinitionFile.backupYAML(of: definition)
-            let protection = await vm.registry.state.flatMap { ProtectionSettings(of: machine.definition.id, in: $0) }
+            let state = await vm.registry.state
+            let text = VMDefinitionFile.backupYAML(of: state?.definitionForBackup(definition) ?? definition)
+            let protection = state.flatMap { ProtectionSettings(of: machine.definition.id, in: $0) }
             let allowsSparseLayout = await vm.registry.state?.hasLevel(ClusterState.recoveryLevel) == true
             try FileManager.default.createDirectory(
                 atPath: vm.configuration.directories.runtime + "/backups", withIntermediateDirectories: true)

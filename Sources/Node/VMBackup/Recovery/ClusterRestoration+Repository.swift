@@ -29,6 +29,7 @@ extension ClusterRestoration {
         try await restoreShares()
         for advice in backup.missingShareAdvice(in: try await state()) { await report("Warning: \(advice)") }
         try await restoreNetworks()
+        try await restoreRuleSets()
         try await restorePeople()
         if try await state().machines.isEmpty { try await restoreSettings() }
         let (found, unreadable) = try await catalog.allBackups(in: try await state())

@@ -100,6 +100,7 @@ package struct ClusterRestoration: Sendable {
             try await order(.setImage(name: name, image: image)) { $0.images?[name] == image }
         }
         try await restoreNetworks()
+        try await restoreRuleSets()
         let state = try await state()
         guard let own = environment.registry.nodeID else { return }
         // Before those that are there now: they may have the same names.
@@ -107,10 +108,12 @@ package struct ClusterRestoration: Sendable {
             try await add(machine, to: own)
             try await order(.shelveMachine(machine: machine.name, epoch: machine.epoch)) { $0.machines[machine.name] == nil }
         }
-        let placement = place(plan.machines, on: try await machines.factsOfTakers(in: state), beside: state.machines.values)
+        let placement = place(
+            plan.machines, on: try await machines.factsOfTakers(in: state), beside: state.machines.values, ruleSets: state.ruleSets ?? [:])
         for machine in plan.machines {
             try await add(machine, to: placement.nodes[machine.name] ?? own)
-            if let planned = machine.planned {
+            if let former = machine.planned {
+                let planned = try await withFormerRuleSets(former)
                 try await order(.planMachine(machine: machine.name, definition: planned)) { $0.machines[machine.name]?.planned == planned }
             }
         }
@@ -132,12 +135,14 @@ package struct ClusterRestoration: Sendable {
     }
 
     private func add(_ machine: ClusterMachine, to owner: NodeID) async throws {
-        let id = machine.machine.definition.id
-        var command = ClusterCommand.addMachine(machine: machine.machine, owner: owner, epoch: machine.epoch)
+        var restored = machine.machine
+        restored.definition = try await withFormerRuleSets(restored.definition)
+        let id = restored.definition.id
+        var command = ClusterCommand.addMachine(machine: restored, owner: owner, epoch: machine.epoch)
         if let replication = machine.replication {
             command = .changeSites(
                 change: .restore(
-                    machine: machine.machine, owner: owner, epoch: machine.epoch, replication: replication, demotions: machine.demotions))
+                    machine: restored, owner: owner, epoch: machine.epoch, replication: replication, demotions: machine.demotions))
         }
         try await order(command) { $0.machines[machine.name]?.machine.definition.id == id }
         var policy = machine.policy ?? MachinePolicy()
@@ -161,6 +166,20 @@ package struct ClusterRestoration: Sendable {
         for network in backup.networks ?? [] where state.machineNetworks?[network.name] == nil {
             try await order(.setNetwork(network: network)) { $0.machineNetworks?[network.name] == network }
         }
+    }
+
+    /// Restores the firewall rule sets. They precede the VMs, so that no VM starts unfiltered. An existing set keeps its rules.
+    func restoreRuleSets() async throws {
+        let state = try await state()
+        for set in backup.ruleSets ?? [] where state.ruleSets?[set.name] == nil {
+            try await order(.setRuleSet(ruleSet: set)) { $0.ruleSets?[set.name] != nil }
+        }
+    }
+
+    /// Attaches the rule sets that selected a VM in the former cluster, if this cluster already had them with other tags.
+    private func withFormerRuleSets(_ definition: VMDefinition) async throws -> VMDefinition {
+        let names = (backup.ruleSets ?? []).filter { $0.selects(definition) }.map(\.name)
+        return names.isEmpty ? definition : definition.requiring(names, in: try await state().ruleSets ?? [:])
     }
 
     /// Restores the pairings. They precede the VMs, because a primary without a paired site starts without asking it.

@@ -17,6 +17,8 @@ struct ReplicaOffer: Sendable, Codable {
     var node: NodeName?
     /// See ``ClusterMachine/awaitsFirstCopy``.
     var isFirstCopy: Bool?
+    /// The firewall rule sets that select the VM by a tag.
+    var ruleSets: [RuleSetName]?
 }
 
 /// A message from the sender after its offer was accepted. Only `dataRanges`, `hashes`, `checkpoint` and `commit` have a

@@ -118,7 +118,7 @@ struct ReplicaSetup: SitePart {
     }
 
     private func definition(in state: ClusterState, current: VMDefinition?) async throws -> VMDefinition {
-        let definition = try mapping(in: state).definition(for: offer.definition, images: offer.images)
+        let definition = try mapping(in: state).definition(for: offer.definition, images: offer.images, ruleSets: offer.ruleSets ?? [])
         guard definition != current else { return definition }
         try DefinitionRules.check(definition)
         try await checkTrunks(of: definition, current: current)

@@ -70,7 +70,7 @@ final class ReplicaUpload: ComparedReplica {
             let result: Value? = try await SiteConnector(environment: environment).withChannel(
                 to: replication.site, service: .replication, target: owner.map { .node($0) } ?? .anyNode
             ) { channel in
-                try channel.requireSupport(for: offer.definition)
+                try channel.requireSupport(for: offer.definition, ruleSets: offer.ruleSets ?? [])
                 let upload = ReplicaUpload(channel, bytesPerSecond: replication.settings.bytesPerSecond)
                 try await channel.send(offer)
                 switch try await upload.nextReply() {
@@ -284,5 +284,6 @@ extension ReplicaOffer {
             node: node)
         // The entry can be older than the previous upload.
         isFirstCopy = state.machine(withID: definition.id)?.awaitsFirstCopy
+        ruleSets = definition.ruleSetNames(in: state.ruleSets ?? [:])
     }
 }

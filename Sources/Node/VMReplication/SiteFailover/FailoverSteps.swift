@@ -123,7 +123,8 @@ struct FailoverSteps: SitePart {
         let (original, maker) = (entry.machine.definition, service.maker)
         let name = try step.copyName ?? VMName("\(original.name)-test")
         return try await replicas.withPoint(original.id, pointID) { point, disks in
-            let copy = TestCopy.definition(of: try await replicas.definition(of: point.id, for: entry), named: name, id: UUID())
+            let (source, ruleSets) = (try await replicas.definition(of: point.id, for: entry), try await currentState().ruleSets ?? [:])
+            let copy = TestCopy.definition(of: source, named: name, id: UUID(), ruleSets: ruleSets)
                 .matching(entry.machine.encryption)
             try DefinitionRules.check(copy)
             let stored = disks[VirtualMachine.firmwareVariablesName]

@@ -6,7 +6,9 @@ import SiteLink
 /// A request on the `.move` service. Cases and labels are a wire format: add, never rename.
 enum SiteMoveMessage: Codable, Sendable {
     /// Asks whether the site can store and run the VM. The reply is a ``SiteMoveVerdict``.
-    case check(definition: VMDefinition, volume: String, site: SiteName, node: NodeName?, guest: RunningGuest?, starts: Bool)
+    case check(
+        definition: VMDefinition, volume: String, site: SiteName, node: NodeName?, guest: RunningGuest?, starts: Bool,
+        ruleSets: [RuleSetName]?)
     /// Announces one frame of bytes that the receiver drops, to measure the link.
     case padding
     /// Asks for a reply when all earlier messages have arrived.

@@ -47,11 +47,12 @@ struct SiteMovePreflight: Sendable {
             throw vm.error(.refused, "\(vm.name) has hot-added memory and runs without KVM, so it cannot move live. Use --restart.")
         }
         if let obstacle = await vm.obstacle(to: .moveToSite) { throw vm.error(.refused, obstacle) }
+        let ruleSets = entry.machine.definition.ruleSetNames(in: state.ruleSets ?? [:])
         let query = SiteMoveMessage.check(
             definition: entry.machine.definition, volume: ReplicaOffer.volume(of: entry.machine, in: state), site: site.name,
-            node: request.node, guest: guest, starts: process != nil)
+            node: request.node, guest: guest, starts: process != nil, ruleSets: ruleSets)
         var verdict = try await SiteConnector(environment: vm.environment).withChannel(to: site.id, service: .move, target: .anyNode) {
-            try $0.requireSupport(for: entry.machine.definition)
+            try $0.requireSupport(for: entry.machine.definition, ruleSets: ruleSets)
             try await $0.send(query)
             return try await $0.receive(SiteMoveVerdict.self, within: .seconds(30))
         }

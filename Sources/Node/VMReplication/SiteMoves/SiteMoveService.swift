@@ -39,10 +39,12 @@ struct SiteMoveService: SitePart, OwnerRouting {
             case .keepAlive: break
             case .padding: _ = try await channel.receiveBytes(within: SiteMoveMessage.silenceLimit)
             case .echo: try await channel.send(SiteMoveAcknowledgement())
-            case .check(let definition, let volume, let label, let node, let guest, let starts):
+            case .check(let definition, let volume, let label, let node, let guest, let starts, let ruleSets):
                 try await requireGrant(of: channel.site)
                 return try await channel.send(
-                    check(definition, volume: volume, from: channel.site, to: label, on: node, as: guest, starts: starts))
+                    check(
+                        definition, volume: volume, from: channel.site, to: label, on: node, as: guest, starts: starts,
+                        ruleSets: ruleSets ?? []))
             case .state(let id):
                 let entry = try await currentState().machine(withID: id)
                 return try await channel.send(entry.map { SiteMoveRecovery.PeerState($0.replication) } ?? .notOwner)
@@ -83,7 +85,7 @@ struct SiteMoveService: SitePart, OwnerRouting {
 
     private func check(
         _ remote: VMDefinition, volume: String, from site: PeerSite, to label: SiteName, on wanted: NodeName?, as guest: RunningGuest?,
-        starts: Bool
+        starts: Bool, ruleSets: [RuleSetName]
     ) async throws -> SiteMoveVerdict {
         let state = try await currentState()
         let replica = state.machine(withID: remote.id)
@@ -92,13 +94,15 @@ struct SiteMoveService: SitePart, OwnerRouting {
             try DefinitionRules.check(remote)
             if let replica { try ReplicaAdmission.check(replica, from: site.id, generation: .max) }
             let mapping = ReplicaMapping(from: site, in: state, directories: configuration.directories)
-            definition = try mapping.definition(for: remote, images: [:])
+            definition = try mapping.definition(for: remote, images: [:], ruleSets: ruleSets)
             if replica == nil {
                 _ = try ReplicaAdmission.replaceableCopy(of: remote.id, from: site.id, in: state)
                 _ = try mapping.volume(for: volume)
                 try ReplicaSetup.checkCreation(of: definition, for: site.id, in: state)
             }
         } catch { throw self.error(.refused, "\(error)") }
+        if let problem = state.missingRuleSetProblem(of: definition) { throw error(.refused, "At site \(label): \(problem)") }
+        let sets = state.ruleSets ?? [:]
         let owners = replica?.policy?.possibleOwners ?? []
         let candidates = try await factsOfTakers(in: state).filter {
             (wanted == nil || $0.value.node == wanted) && (owners.isEmpty || owners.contains($0.value.node))
@@ -110,8 +114,8 @@ struct SiteMoveService: SitePart, OwnerRouting {
         let verdicts = candidates.sorted { rank($0) > rank($1) }.map { _, facts in
             let name = "\(label)/\(facts.node)"
             return SiteMoveVerdict(
-                node: facts.node, refusals: starts ? refusals(toRun: definition, as: guest, on: facts, named: name) : [],
-                allowsRestart: refusals(toRun: definition, as: nil, on: facts, named: name).isEmpty,
+                node: facts.node, refusals: starts ? refusals(toRun: definition, as: guest, on: facts, named: name, ruleSets: sets) : [],
+                allowsRestart: refusals(toRun: definition, as: nil, on: facts, named: name, ruleSets: sets).isEmpty,
                 isBackedUp: !state.backupPlanNames(including: definition).isEmpty, hasFailover: state.nodes.count > 1)
         }
         guard var best = verdicts.first(where: \.refusals.isEmpty) ?? verdicts.first else {

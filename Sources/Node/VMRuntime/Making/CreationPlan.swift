@@ -19,6 +19,14 @@ package enum CreationPlan: Sendable {
     /// Empty disks, which an import job fills. The VM stays incomplete until that job activates it (decision 0085).
     case importing(UUID)
 
+    /// Whether the definition comes from another VM or a backup, and not from a user.
+    var isCopy: Bool {
+        switch self {
+        case .blank, .images, .importing: false
+        case .clone, .backup, .testCopy, .replica: true
+        }
+    }
+
     /// The content that determines the size of each disk, by disk name.
     var sources: [String: DiskSource] {
         switch self {

@@ -3,6 +3,7 @@ import ClusterModel
 import ClusterRules
 import DiskImages
 import Foundation
+import Logging
 import NodeContext
 import NodeStorage
 import Restic
@@ -25,7 +26,7 @@ extension MachineMaker {
         return try await begin(name, id) { (progress) async throws(APIError) in
             do {
                 return try await found.repository.reading(found.backup, at: self.configuration.restoringPlace(of: id)) { open in
-                    let known = try open.machine()
+                    let known = try await self.withFirewall(open.machine(), of: found, starts: isLazy && !isStaging)
                     var definition = known
                     (definition.name, definition.id) = (name, id)
                     if macConflict(of: definition, among: others) != nil { definition = known.copy(named: name, id: id) }
@@ -53,6 +54,25 @@ extension MachineMaker {
                 }
             } catch { throw self.translate(error, while: "Restoring \(name)") }
         }
+    }
+
+    /// Decides which firewall settings the VM in a backup gets in this cluster.
+    ///
+    /// - Throws: If the VM is to start and a rule set is missing.
+    private func withFirewall(_ stored: VMDefinition, of found: FoundBackup, starts: Bool) async throws -> VMDefinition {
+        guard let state = await registry.state else { return stored }
+        var selecting: [RuleSetName] = []
+        if stored.interfaces.contains(where: { $0.ruleSets != nil }) {
+            // Without this record, the adapters keep naming all rule sets.
+            do { selecting = try await found.repository.protectionSettings(in: found.backup).ruleSets ?? [] } catch {
+                logger.info("cannot read the rule sets of a backup", metadata: ["backup": "\(found.kept.summary)", "reason": "\(error)"])
+            }
+        }
+        let definition = state.definition(restoredFrom: stored, selecting: selecting)
+        if starts, let problem = state.missingRuleSetProblem(of: definition) {
+            throw error(.refused, "\(problem) To restore the VM without a start, use --stopped.")
+        }
+        return definition
     }
 
     /// A copy under another name must not take the UUID of a VM that another site runs.

@@ -121,6 +121,10 @@ package actor MachineMaker: MachinePart {
     private func definition(for requested: VMDefinition, _ plan: CreationPlan) async throws(APIError) -> VMDefinition {
         var definition = await withKnownFilters(requested)
         try requireCluster(forHardwareOf: definition)
+        // A copy keeps the names of missing rule sets, and cannot start until they exist.
+        if !plan.isCopy, let problem = await registry.state?.unknownRuleSetProblem(in: definition, replacing: nil) {
+            throw error(.invalid, problem)
+        }
         definition = try await addingDrivers(to: choosingProcessor(definition), hasSystem: !plan.sources.isEmpty || plan.importID != nil)
         definition = try MachineImages.fit(definition, to: plan.sources.mapValues(\.byteCount), on: node)
         definition.hotAdded = nil

@@ -111,6 +111,7 @@ package enum MigrationPreflight {
         let source: NodeFacts
         do { source = try await ours } catch { throw vm.translate(error, while: "Reading the status of \(vm.node)") }
         let hasEnlargedQueues = VirtioQueues.areRejected(byQEMU: theirs.qemuVersion) ? await vm.local?.poller.readQueues() : nil
+        let ruleSets = await vm.registry.state?.ruleSets ?? [:]
         let reasons = MigrationRules.refusals(
             of: order,
             given: PreflightFacts(
@@ -118,7 +119,7 @@ package enum MigrationPreflight {
                 // The destination discards the remains of an earlier migration.
                 machinesOnDestination: there.filter { $0.state != .incoming }.map(\.machine.name), isMigrating: vm.isMigrating,
                 layout: vm.local?.process.layout, acceleration: vm.local?.process.acceleration,
-                hasEnlargedQueues: hasEnlargedQueues == true))
+                hasEnlargedQueues: hasEnlargedQueues == true, ruleSets: ruleSets))
         guard reasons.isEmpty else { return reasons }
         let owned = try await vm.ownedRecord(isStuck: state == .ioError)
         let offer = IncomingOffer(

@@ -35,6 +35,7 @@ package enum Reconfiguration {
             throw vm.error(.refused, "\(name) was changed by another request. Review its settings and try again. See: apus vm show \(name)")
         }
         if let obstacle = current.encryptionObstacle(toBecoming: request.definition) { throw vm.error(.invalid, obstacle) }
+        if let problem = state.unknownRuleSetProblem(in: request.definition, replacing: current) { throw vm.error(.invalid, problem) }
         var wanted = try await vm.choosingProcessor(
             await vm.withKnownFilters(request.definition.matching(inLog.machine.encryption)), current: inLog.planned ?? current)
         wanted.name = name

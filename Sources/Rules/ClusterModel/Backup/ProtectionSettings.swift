@@ -17,7 +17,7 @@ public struct ProtectionSettings: Hashable, Sendable, Codable {
     public var plans: [BackupPlanName]
     /// nil unless the cluster replicates the VM to another site.
     public var replication: Replication?
-    /// The firewall rule sets that select the VM by a tag; nil for none.
+    /// The firewall rule sets that select the VM by a tag and that no adapter names; nil for none.
     public var ruleSets: [RuleSetName]?
 
     /// Reads the settings of an existing or deleted VM; nil if the cluster does not know the VM.
@@ -26,7 +26,8 @@ public struct ProtectionSettings: Hashable, Sendable, Codable {
         guard let machine = vm?.machine ?? deleted?.machine else { return nil }
         policy = vm?.policy ?? deleted?.policy
         plans = state.backupPlanNames(including: machine.definition)
-        let selecting = machine.definition.ruleSetNames(in: state.ruleSets ?? [:])
+        let named = machine.definition.interfaces.flatMap { $0.ruleSets ?? [] }
+        let selecting = machine.definition.ruleSetNames(in: state.ruleSets ?? [:]).filter { !named.contains($0) }
         ruleSets = selecting.isEmpty ? nil : selecting
         if let current = vm?.replication ?? deleted?.replication, current.role == .primary, current.settings.isTemporary != true {
             replication = Replication(site: current.site, siteName: state.siteName(current.site), settings: current.settings)

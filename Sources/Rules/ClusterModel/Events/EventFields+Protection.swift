@@ -24,6 +24,7 @@ extension ProtectionProblem.Kind {
         case .uplink: "uplink on"
         case .backup: "recent backup of"
         case .replica: "recent replica of"
+        case .firewall: "firewall of"
         }
     }
 }

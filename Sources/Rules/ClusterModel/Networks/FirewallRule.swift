@@ -41,7 +41,7 @@ public struct FirewallRule: Hashable, Sendable, WrittenAsText {
     public static let syntax = "in|out accept|drop [PROTOCOL] [port PORTS] [source-port PORTS] [type N] [from NETWORKS] [to NETWORKS]"
     /// The error message for text that cannot be parsed. ``problem(in:)`` is more specific.
     public static let mistake = "is not a valid firewall rule. Use: \(syntax)"
-    /// The maximum number of rules of a rule set or an adapter.
+    /// The maximum number of rules of a rule set or a VM.
     public static let countLimit = 2_000
     /// The maximum number of ports or networks in one list.
     public static let listLimit = 64

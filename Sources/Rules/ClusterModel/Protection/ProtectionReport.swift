@@ -76,7 +76,7 @@ public struct ProtectionProblem: Hashable, Sendable, Codable {
         case systemDisk = "system-disk"
         case clusterLink = "cluster-link"
         case storagePath = "storage-path"
-        case uplink, backup, replica
+        case uplink, backup, replica, firewall
     }
 
     public var kind: Kind

@@ -24,6 +24,7 @@ extension ClusterState {
         var warnings = unprotected.isEmpty ? [] : ["After this change, no backup plan includes \(Self.list(unprotected))."]
         warnings += leaving.sorted { $0.key < $1.key }.map { "After this change, backup plan \($0) no longer includes \(Self.list($1))." }
         for vm in deleted.sorted().compactMap({ machines[$0] }) { warnings += deletionWarnings(about: vm, among: deleted) }
+        warnings += firewallWarnings(aboutTags: request.tags ?? [:])
         return ProtectionImpact(warnings: warnings)
     }
 

@@ -18,10 +18,17 @@ public struct ReplicaMapping: Sendable {
 
     /// The definition of the replica.
     ///
-    /// - Parameter images: The digests of the peer's CD-ROM images. A drive is empty unless this cluster has the same image.
-    public func definition(for remote: VMDefinition, images: [ImageName: String]) throws(ReplicaRejection) -> VMDefinition {
+    /// - Parameters:
+    ///   - images: The digests of the peer's CD-ROM images. A drive is empty unless this cluster has the same image.
+    ///   - ruleSets: The firewall rule sets that select the VM at the peer. The replica needs this cluster's sets with these names.
+    public func definition(
+        for remote: VMDefinition, images: [ImageName: String], ruleSets: [RuleSetName] = []
+    ) throws(ReplicaRejection) -> VMDefinition {
         let current = state.machine(withID: remote.id)
-        var local = remote
+        guard ruleSets.count <= FirewallRuleSet.countLimit else {
+            throw ReplicaRejection("\(remote.name) has too many firewall rule sets.")
+        }
+        var local = remote.requiring(ruleSets, in: state.ruleSets ?? [:])
         if let other = state.machines[remote.name], other.machine.definition.id != remote.id {
             guard let current else {
                 throw rejection(forConflictWith: other.name)
@@ -31,7 +38,7 @@ public struct ReplicaMapping: Sendable {
         }
         if remote.firmware != current?.machine.definition.firmware { try check(remote.firmware) }
         local.emptyDrives { images[$0] == nil || state.images?[$0]?.digest != images[$0] }
-        for (index, adapter) in remote.interfaces.enumerated() {
+        for (index, adapter) in local.interfaces.enumerated() {
             // A VM that has run here can keep its own networks without a mapping.
             let own = current?.demotions == nil ? nil : current?.machine.definition.interfaces.first { $0.name == adapter.name }
             local.interfaces[index] = try map(adapter, own: own)
@@ -118,8 +125,8 @@ public struct ReplicaMapping: Sendable {
 }
 
 extension ClusterMachine {
-    /// The definition of a replica after a revert to a recovery point. The VM keeps its name and its provisioning, and images and
-    /// networks that no longer exist are not used.
+    /// The definition of a replica after a revert to a recovery point. The VM keeps its name, its provisioning and its firewall,
+    /// and images and networks that no longer exist are not used.
     public func definition(revertedTo old: VMDefinition, in state: ClusterState) -> VMDefinition {
         var definition = old.matching(machine.encryption)
         definition.name = name
@@ -131,6 +138,7 @@ extension ClusterMachine {
             guard let stored = machine.storedDisk(disk.name) else { continue }
             definition.disks[index].isThin = stored.isThin
         }
-        return definition
+        let (current, sets) = (machine.definition, state.ruleSets ?? [:])
+        return definition.keepingFirewall(of: current).requiring(current.ruleSetNames(in: sets), in: sets)
     }
 }

@@ -42,6 +42,7 @@ struct ReplicaPacker {
     private func preparationProblem(of vm: ClusterMachine) -> String? {
         let owner = state.name(of: vm.owner)
         guard state.nodes[vm.owner]?.presence == .up else { return "\(owner) is down, and the cluster has not reassigned the VM." }
+        if let problem = state.missingRuleSetProblem(of: vm.machine.definition) { return problem }
         for volume in facts[vm.owner]?.condition?.volumes ?? [] {
             guard volume.access == .failed || volume.writeFault?.severity == .blocking, vm.machine.disks.contains(volume.disk) else {
                 continue

@@ -60,6 +60,9 @@ extension ClusterState {
     public func testPlacement(
         of replicas: [ClusterMachine], facts: [NodeID: NodeFacts], checksFailover: Bool
     ) -> ReplicaPlacement {
+        var lackingRules: [VMName: String] = [:]
+        for replica in replicas { lackingRules[replica.name] = missingRuleSetProblem(of: replica.machine.definition) }
+        let replicas = replicas.filter { lackingRules[$0.name] == nil }
         let blocked =
             checksFailover
             ? replicaPlacement(of: replicas.filter { $0.replication?.role == .replica }, facts: facts).problems : [:]
@@ -76,6 +79,7 @@ extension ClusterState {
         placement.problems = placement.problems.mapValues {
             "The test copy cannot start: \($0) All test copies share one node. Test fewer VMs at a time, or remove other test copies."
         }
+        for (name, problem) in lackingRules { placement.problems[name] = "The test copy cannot start: \(problem)" }
         for (name, problem) in blocked {
             placement.problems[name] =
                 "A failover could not start the VM: \(problem) To test only its data, run: apus replica test \(name) --force"

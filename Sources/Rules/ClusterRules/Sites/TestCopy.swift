@@ -25,8 +25,12 @@ public enum TestCopy {
     }
 
     /// The definition of a copy. It keeps the MAC addresses, on which the guest's network settings can depend.
-    public static func definition(of replica: VMDefinition, named name: VMName, id: UUID) -> VMDefinition {
-        var copy = replica
+    ///
+    /// - Parameter ruleSets: The firewall rule sets. The copy has no tags, so its adapters name the sets that select the replica.
+    public static func definition(
+        of replica: VMDefinition, named name: VMName, id: UUID, ruleSets: [RuleSetName: FirewallRuleSet] = [:]
+    ) -> VMDefinition {
+        var copy = replica.requiring(replica.ruleSetNames(in: ruleSets), in: [:])
         copy.name = name
         copy.id = id
         copy.isTemplate = nil
