@@ -456,7 +456,9 @@ let package = Package(
         program("Tests/CephProbe", ["Executors", "Ceph", "ClusterModel", "EmulatedDisks", "ReservationRules", "SCSI"]),
         tests("CephTests", ["CCeph", "Ceph", "ClusterModel", "ReservationRules"]),
         tests("KernelDisksTests", ["TestSupport", "ClusterModel", "KernelDisks", "SCSI", "SharedDisks"]),
-        tests("QEMUTests", ["TestSupport", "ClusterAPI", "ClusterModel", "QEMU", "QMP", "SeededRandom", "UnixSockets", "VMProcess"]),
+        tests(
+            "QEMUTests",
+            ["TestSupport", "ClusterAPI", "ClusterModel", "QEMU", "QMP", "SeededRandom", "SwitchoverFrames", "UnixSockets", "VMProcess"]),
         tests(
             "SwitchoverFramesTests",
             ["TestSupport", "ClusterAPI", "ClusterModel", "ConnectionReset", "QEMU", "SeededRandom", "SwitchoverFrames"]),

@@ -165,7 +165,7 @@ private struct Frame: Sendable {
 }
 
 /// The guest's end of a tap, as QEMU holds it.
-private final class TapEnd {
+final class TapEnd {
     private let file: Int32
     /// `virtio_net_hdr` of a frame without offloads.
     private static let header = [UInt8](repeating: 0, count: 10)

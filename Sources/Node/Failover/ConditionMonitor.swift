@@ -19,6 +19,7 @@ package actor ConditionMonitor {
     private let restoreSources: RestoreSourceProbe
     private let fenceDevices: FenceDeviceProbe
     private var machines: [VMName: ClusterMachine] = [:]
+    private var ruleSets: [RuleSetName: FirewallRuleSet]?
     private var targets = ProbeTargets(of: [])
 
     package init(
@@ -52,8 +53,10 @@ package actor ConditionMonitor {
         guard let view = await context.engine.view else { return nil }
         let (state, standing) = (view.state, view.standing)
         // Dictionaries that share their storage compare in constant time.
-        if state.machines != machines { self.targets = ProbeTargets(of: state.machines.values) }
-        machines = state.machines
+        if state.machines != machines || state.ruleSets != ruleSets {
+            self.targets = ProbeTargets(of: state.machines.values, ruleSets: state.ruleSets ?? [:])
+        }
+        (machines, ruleSets) = (state.machines, state.ruleSets)
         let targets = targets
         let storage = await probe.condition(of: state.volumes, connected: facts.disks)
         var condition = NodeCondition()
@@ -73,6 +76,7 @@ package actor ConditionMonitor {
         condition.facilityFaults = await host.faults(of: targets.facilities)
         condition.repositoryFaults = await restoreSources.faults(of: targets.repositories)
         condition.shareFaults = environment.shareFaults.current
+        condition.firewallFaults = environment.firewallFaults.current
         condition.fenceDevices = fenceDevices.results(
             in: state, isCurrent: standing.isCurrent, hasReservations: !storage.volumes.contains { $0.access == .unreserved })
         let bridges = targets.bridges.intersection(facts.bridges).union((facts.networks ?? [:]).values.compactMap(\.bridge))

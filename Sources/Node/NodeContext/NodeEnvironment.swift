@@ -23,6 +23,8 @@ package struct NodeEnvironment: Sendable {
     package let backendHealth = BackendHealth()
     /// The file shares that this node cannot use.
     package let shareFaults = ShareFaults()
+    /// The local VMs whose current firewall rules are not loaded.
+    package let firewallFaults = FirewallFaults()
 
     package init(configuration: NodeConfiguration, registry: any MachineRegistry, peers: Peers, logger: Logger) {
         self.configuration = configuration

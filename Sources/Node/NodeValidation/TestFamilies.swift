@@ -17,7 +17,7 @@ enum TestFamilies {
     private static let all: [any TestFamily.Type] = [
         HardwareTests.self, SoftwareTests.self, DeviceTests.self,
         AddressTests.self, LinkTests.self, NameTests.self, DuplicateTests.self, PacketTests.self, FirewallTests.self, ThroughputTests.self,
-        ClockTests.self, MovedAddressTests.self, VLANTests.self,
+        ClockTests.self, MovedAddressTests.self, VLANTests.self, VMFirewallChecks.self,
         DiskListTests.self, RoomTests.self, HostUseTests.self, DiskIdentityTests.self, DiskSpeedTests.self, CoherenceTests.self,
         FlushTests.self, ShareTests.self,
         ReservationTests.self, PersistenceTests.self, DefenceTests.self, ContestTests.self, RegistrationLimitTests.self,

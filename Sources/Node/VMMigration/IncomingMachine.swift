@@ -37,6 +37,9 @@ package actor IncomingMachine {
     private var drain: Task<Void, Never>?
     private var deduplicator = FrameDeduplicator()
     private var deliveredFrames = 0
+    /// The connection tables of the firewall.
+    private var flowTables: [FlowTable]
+    private var hasLastFlows = false
     private var isClosed = false
     /// The time after which the source is not expected to send more frames.
     private var framesExpectedUntil = ContinuousClock.now + IncomingMachine.sourceTimeout
@@ -58,6 +61,7 @@ package actor IncomingMachine {
         self.offer = offer
         self.local = local
         self.logger = logger
+        flowTables = offer.machine.definition.flowTables()
         tpm = TPMSwitchover(vm: offer.machine.name, logger: logger)
     }
 
@@ -218,6 +222,11 @@ package actor IncomingMachine {
     package func receive(_ request: ResumeRequest, ownership: any OwnershipLog) async throws -> OwnershipRecord? {
         accept(request.frames, at: 0)
         loadWatcher?.cancel()
+        // The source has stopped the guest, so no error may prevent the resume.
+        do { try await importFlows(request.flows ?? [], isLast: true) } catch {
+            logger.warning(
+                "firewall connections were lost at a switchover", metadata: ["vm": "\(local.machine.name)", "error": "\(error)"])
+        }
         guard let prepared = await preparation?.value, preparation != nil else { return nil }
         // A repeated request must ask QEMU whether the guest has run.
         preparation = nil
@@ -225,6 +234,14 @@ package actor IncomingMachine {
         let log = try await ownership.readToLeave(offer.machine)
         let isWaiting = !isClosed && resumption == nil && !local.process.hasEnded
         return prepared.isValid(for: request.epoch, log: log, isCopyWaiting: isWaiting, at: .now - createdAt) ? prepared.record : nil
+    }
+
+    /// Adds connections of the source to the firewall. A delivery that arrives after the last one is outdated, and is ignored.
+    package func importFlows(_ batches: [FlowBatch], isLast: Bool = false) async throws {
+        guard isLast || !hasLastFlows else { return }
+        hasLastFlows = isLast
+        guard !batches.isEmpty else { return }
+        try await onOwnThread("import flows") { [flowTables] () throws in for table in flowTables { try table.add(batches) } }
     }
 
     /// Whether to stop waiting for the source's resume request. Call it only after reading that this node owns the VM.
@@ -396,5 +413,6 @@ package actor IncomingMachine {
         drain?.cancel()
         for injector in injectors.values { injector.stop() }
         injectors = [:]
+        flowTables = []
     }
 }

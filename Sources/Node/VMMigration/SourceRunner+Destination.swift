@@ -53,9 +53,12 @@ extension SourceRunner {
 
     /// Sends one request to resume. Returns nil if the destination does not respond.
     private func requestResume(_ epoch: UInt64) async -> SourceFact? {
+        let lastFlows = await flows?.finish()
         let first = await switchover.frames.firstBatch(cut: switchover.cut)
         do {
-            let reply = try await tools.peer.resumeIncoming(ResumeRequest(migration: id, epoch: epoch, frames: first))
+            var request = ResumeRequest(migration: id, epoch: epoch, frames: first)
+            request.flows = lastFlows
+            let reply = try await tools.peer.resumeIncoming(request)
             if let returned = reply.returnedEpoch {
                 return .destinationGone(returnedEpoch: returned, "QEMU exited on the destination before the VM resumed there.")
             }

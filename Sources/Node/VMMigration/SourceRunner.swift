@@ -26,6 +26,8 @@ package actor SourceRunner {
     /// Signaled when QEMU has replied to the command to send.
     private let transferStarts = Broadcast()
     var switchover: Switchover
+    /// nil for a VM without a firewall.
+    let flows: FlowForwarder?
     private var machine = StayingMachine()
     private var account = MigrationAccount()
     /// The relay that waits for the destination. It is kept while the destination is busy, and exits when it is released.
@@ -45,6 +47,7 @@ package actor SourceRunner {
             memoryBytes: UInt64(definition.memoryMiB) << 20)
         self.rules = rules
         transfer = QEMUTransfer(monitor: local.monitor, streams: tools.streams, migration: id, timeouts: rules.timeouts)
+        flows = FlowForwarder(definition, filteredAdapters: tools.filteredAdapters, migration: id, peer: tools.peer, logger: tools.logger)
         switchover = Switchover(frames: FrameForwarder(local: local, migration: id, peer: tools.peer, logger: tools.logger))
     }
 
@@ -85,6 +88,7 @@ package actor SourceRunner {
             group.addTask { await self.watchProcess() }
             group.addTask { await self.look() }
             group.addTask { await self.watchProgress() }
+            group.addTask { await self.forwardFlows() }
             for await fact in facts {
                 let effects = rules.handle(fact, at: account.elapsed)
                 transfer.timeouts = rules.timeouts
@@ -146,12 +150,19 @@ package actor SourceRunner {
         }
     }
 
+    private func forwardFlows() async {
+        do { try await flows?.run() } catch {
+            if !Task.isCancelled { tell(.destinationFailed("The connections of the VM's firewall could not be transferred: \(error)")) }
+        }
+    }
+
     private func pump(_ events: AsyncStream<QMPEvent>) async {
         for await event in events {
             switch event.kind {
             case .stop:
                 switchover.cut = event.microsecondsSince1970
                 earlyFlush = nil
+                await flows?.noteGuestStopped()
                 // QEMU reads the command while it flushes the disks.
                 if order.kind == .live { await local.monitor.stage(.migrateContinue()) }
             case .migration(let status):
@@ -306,6 +317,7 @@ package actor SourceRunner {
                     guest: await local.guestInfo, trackedDisks: trackedDisks, multifdChannels: channels,
                     concurrency: tools.departures?.capacity, generationID: local.process.generationID, guestRequests: tools.guestRequests))
             try await isReached
+            try await flows?.copyAll()
             transfer.trackedDisks = ready.trackedDisks ?? []
             // The setup resets the capabilities, so it must finish before multifd is enabled.
             let prepared = await setup

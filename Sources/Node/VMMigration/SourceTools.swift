@@ -21,6 +21,8 @@ package struct SourceTools: Sendable {
     package var departures: Departures?
     /// The requests that the guest has not completed, which the destination takes over.
     package var guestRequests: GuestRequests?
+    /// The adapters whose firewall connections move with the VM.
+    package var filteredAdapters: [String] = []
     var ownership: any OwnershipLog
     /// Whether machines may run on this node at all now.
     var mayRun: @Sendable () async -> Bool

@@ -17,6 +17,8 @@ package protocol VMLauncher: Sendable {
     func applyScope(to process: MachineProcess, of machine: VirtualMachine) async
     /// Updates the anti-spoofing filters and the rate limits. A failure is reported as an event, and the VM keeps running.
     func filterSenders(of machine: VirtualMachine) async
+    /// Updates the firewall. See ``VMFirewalls/load(_:newAdapters:)``.
+    func loadFirewall(of machine: VirtualMachine, newAdapters: [String]) async throws
     /// Removes the taps, filters, helper processes and cgroup of a VM whose QEMU has exited.
     func cleanUp(after machine: VirtualMachine, in folder: MachineFolder) async
 }
@@ -55,6 +57,7 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
     private let openDisks: OpenDisks
     private let networks: HostNetworks
     private let filters = SenderFilters()
+    package let firewalls: VMFirewalls
     private let scopes = MachineScopes()
 
     package init(environment: NodeEnvironment, host: HostCapabilities, networks: HostNetworks, openDisks: @escaping OpenDisks) {
@@ -62,6 +65,7 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
         self.host = host
         self.openDisks = openDisks
         self.networks = networks
+        firewalls = VMFirewalls(environment: environment)
     }
 
     package func start(_ launch: Launch, origins: @Sendable (MachineUser) async throws -> [String: String]) async throws -> MachineProcess {
@@ -75,6 +79,7 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
         // A restarted service can resume a QEMU that it finds, but not one that has yet to receive its guest.
         if !launch.isIncoming { await filters }
         do {
+            try await loadFirewall(of: machine, newAdapters: definition.interfaces.map(\.name))
             var settings = MachineHostSettings(
                 acceleration: launch.acceleration, folder: folder, attachments: attachments.disks,
                 firmwareVariables: attachments.firmwareVariables, taps: definition.taps, seed: await seed(of: definition)?.image,
@@ -107,6 +112,10 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
         await scopes.apply(to: process, of: machine.definition, priority: priority, logger: logger)
     }
 
+    package func loadFirewall(of machine: VirtualMachine, newAdapters: [String]) async throws {
+        try await firewalls.load(machine.definition, newAdapters: newAdapters)
+    }
+
     package func filterSenders(of machine: VirtualMachine) async { await filterSenders(of: machine, hasNewTaps: false) }
 
     private func filterSenders(of machine: VirtualMachine, hasNewTaps: Bool) async {
@@ -132,6 +141,7 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
         for index in machine.definition.interfaces.indices {
             do { try await machine.definition.tap(index).delete() } catch { warn("failed to remove a network adapter", machine, error) }
         }
+        await firewalls.remove(machine.definition)
     }
 
     private func warn(_ message: Logger.Message, _ machine: VirtualMachine, _ error: any Error) {

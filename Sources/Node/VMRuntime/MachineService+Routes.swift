@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import ClusterRules
 import NodeContext
+import VMProcess
 
 extension MachineService {
     /// The endpoints that this component handles.
@@ -46,6 +47,7 @@ extension MachineService {
         .onOwner(Endpoints.deployTemplate, needsQuorumTo: "create a VM") { service, _, call in
             try await service.deploy(call.body, from: call.name())
         },
+        .onOwner(Endpoints.vmFirewall) { service, vm, _ in try await service.firewalls.status(of: vm.stored.machine.definition) },
         .onOwner(Endpoints.snapshots) { _, vm, _ in try await Snapshots.all(vm) },
         .onOwner(Endpoints.snapshotEstimate) { _, vm, _ in try await Snapshots.estimate(vm) },
         .onOwner(Endpoints.takeSnapshot, needsQuorumTo: "take a snapshot") { _, vm, call in try await Snapshots.create(vm, call.body) },

@@ -22,6 +22,7 @@ package struct MachineService: MachinePart, OwnerRouting {
     let follower: ClusterFollower
     /// nil with a static node list.
     let volumes: VolumeAccess?
+    let firewalls: VMFirewalls
     let earlyDiscards = EarlyDiscards()
     let pendingStarts = PendingStarts()
 
@@ -44,6 +45,7 @@ package struct MachineService: MachinePart, OwnerRouting {
             secondSite: secondSite, writeBarrier: { await volumes?.quiesce($0) ?? false })
         self.tools = tools
         self.volumes = volumes
+        firewalls = launcher.firewalls
         maker = MachineMaker(tools: tools)
         images = ImageLibrary(environment: environment, storage: storage)
         follower = ClusterFollower(tools: tools, volumes: volumes, maker: maker, images: images)
@@ -66,6 +68,7 @@ package struct MachineService: MachinePart, OwnerRouting {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await follower.run() }
             group.addTask { await tools.readiness.run(on: self) }
+            group.addTask { await firewalls.run() }
             await group.waitForAll()
         }
     }

@@ -49,6 +49,7 @@ extension MemoryRuntime {
     func requireCluster() {}
     func applyScope(to process: MachineProcess, of machine: VirtualMachine) {}
     func filterSenders(of machine: VirtualMachine) {}
+    func loadFirewall(of machine: VirtualMachine, newAdapters: [String]) {}
 
     // MARK: Migration, creation and deletion, which only the lab tests cover
 

@@ -29,6 +29,9 @@
 // Room for the kernel to queue while the reader sleeps: 100 ms of a 1 Gbit/s link. Only used when frames arrive.
 #define RECEIVE_BUFFER (32 << 20)
 
+// AdapterFirewall.mark: the firewall of a tap accepts frames with this mark, and tracks their connections.
+#define FIREWALL_MARK 0x41505553
+
 static int fail_and_close(int socket) {
     int reason = errno;
     close(socket);
@@ -85,7 +88,8 @@ int cpacket_open(const char *interface, const uint8_t guest[6], enum cpacket_fil
     *index = request.ifr_ifindex;
 
     if (attach_filter(fd, guest, filter) < 0 || set_option(fd, SOL_PACKET, PACKET_VNET_HDR, 1) < 0 ||
-        set_option(fd, SOL_PACKET, PACKET_AUXDATA, 1) < 0 || set_option(fd, SOL_SOCKET, SO_TIMESTAMPNS, 1) < 0)
+        set_option(fd, SOL_PACKET, PACKET_AUXDATA, 1) < 0 || set_option(fd, SOL_SOCKET, SO_TIMESTAMPNS, 1) < 0 ||
+        set_option(fd, SOL_SOCKET, SO_MARK, FIREWALL_MARK) < 0)
         return fail_and_close(fd);
     // FORCE goes beyond net.core.rmem_max and needs CAP_NET_ADMIN; without it the system's limit has to do.
     if (set_option(fd, SOL_SOCKET, SO_RCVBUFFORCE, RECEIVE_BUFFER) < 0 &&
@@ -139,6 +143,7 @@ int cpacket_open_type(const char *interface, uint16_t type, uint8_t own[6]) {
     int fd = open_on(interface, ETH_P_ALL, &filter, 0, own);
     const int room = RECEIVE_BUFFER;
     if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &room, sizeof room) < 0) return fail_and_close(fd);
+    if (fd >= 0 && set_option(fd, SOL_SOCKET, SO_MARK, FIREWALL_MARK) < 0) return fail_and_close(fd);
     return fd;
 }
 

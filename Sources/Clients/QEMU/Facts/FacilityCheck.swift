@@ -42,7 +42,8 @@ public struct FacilityCheck: Sendable {
         case .tap: tapFault()
         case .tpm:
             missing(swtpm, package: "swtpm") ?? missing(storageDaemon, package: "qemu-system-common") ?? unusable(fuse, module: "fuse")
-        case .display, .networkBoot, .firewall: nil
+        case .firewall: TapFirewall.installationFault
+        case .display, .networkBoot: nil
         }
     }
 
@@ -57,7 +58,8 @@ public struct FacilityCheck: Sendable {
         case .tpm:
             if let fault = await run(swtpm, ["--version"], to: "emulate a TPM", packages: "swtpm") { return fault }
             return await run(storageDaemon, ["--version"], to: "emulate a TPM", packages: "qemu-system-common")
-        case .runtimeDirectory, .tap, .firewall: return nil
+        case .firewall: return await TapFirewall.trial()
+        case .runtimeDirectory, .tap: return nil
         }
     }
 

@@ -79,7 +79,7 @@ public struct SenderFilter: Hashable, Sendable {
     }
 
     /// Without those that are in another one: nft takes no overlaps.
-    private static func widest(_ networks: [IPNetwork]) -> [IPNetwork] {
+    static func widest(_ networks: [IPNetwork]) -> [IPNetwork] {
         var kept: [IPNetwork] = []
         for network in networks.sorted(by: { $0.length < $1.length }) where !kept.contains(where: { $0.contains(network) }) {
             kept.append(network)

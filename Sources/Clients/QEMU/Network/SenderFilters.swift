@@ -1,4 +1,5 @@
 public import ClusterModel
+import Executors
 public import Foundation
 
 /// Why machines send from any address although they should not.
@@ -82,9 +83,10 @@ public actor SenderFilters {
         guard nextLook <= .now else { return }
         nextLook = .now + Self.freshness
         do throws(SenderFilterError) {
-            // `table netdev apus-0123456789`, one a line.
-            let list = try await run(["list", "tables", "netdev"], "")
-            tables = Set(list.split(separator: "\n").compactMap { $0.split(separator: " ").last.map(String.init) })
+            // `nft list tables` would also read the elements of all sets, such as the connections that VM firewalls track.
+            do { tables = try await onOwnThread("list tables") { () throws in try NetfilterTable.names() } } catch {
+                throw .refused("\(error)")
+            }
         } catch {
             nextLook = .now
             throw error

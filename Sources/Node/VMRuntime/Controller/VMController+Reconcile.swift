@@ -250,6 +250,7 @@ extension VMController {
         if queue.lock.copy == nil, !isMigrating { await DeviceRemoval.reconcile(self, with: local) }
         await Reconfiguration.finishInterrupted(self, local)
         await tools.launcher.filterSenders(of: local.machine)
+        do { try await tools.launcher.loadFirewall(of: local.machine, newAdapters: []) } catch { log("failed to load a firewall", error) }
         await followNetworks(local)
         if arrival == nil { await local.steerFrames(.byFlow) }
         if arrival == nil, state == .running { await local.poller.pollIfDue(local.machine.definition) }

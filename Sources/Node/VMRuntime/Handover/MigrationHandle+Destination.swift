@@ -170,7 +170,9 @@ extension MigrationHandle {
         let found: IncomingMachine?
         do { found = try await arrival(of: request.migration) } catch { throw translate(error, while: "Delivering frames to \(name)") }
         guard let found else { throw error(.notFound, "\(node) has no record of migration \(request.migration).") }
-        return await found.deliver(request)
+        guard let flows = request.flows else { return await found.deliver(request) }
+        do { try await found.importFlows(flows) } catch { throw translate(error, while: "Importing the firewall connections of \(name)") }
+        return await found.frameReply
     }
 
     /// What a migration brought; nil when nothing of it is known.

@@ -40,6 +40,7 @@ extension MigrationHandle {
         let reasons = try await MigrationPreflight.refusals(self, of: order)
         guard reasons.isEmpty else { throw error(.refused, reasons.joined(separator: "\n")) }
         let guestRequests = await pendingGuestRequests
+        let filteredAdapters = await stored.machine.definition.firewalls(with: registry.state?.ruleSets ?? [:]).map(\.adapter)
         guard let local, let record, let peer = peers.client(of: order.destination) else {
             throw error(.refused, "\(name) is no longer running on \(node).")
         }
@@ -59,6 +60,7 @@ extension MigrationHandle {
         let preparing = MigrationTimeouts(memoryBytes: UInt64(local.machine.definition.memoryMiB) << 20).preparing
         sourceTools.peerWithLongTimeout = peers.client(of: order.destination, waiting: MigrationTimeouts.limit(for: preparing)) ?? peer
         sourceTools.departures = tools.departures
+        sourceTools.filteredAdapters = filteredAdapters
         sourceTools.guestRequests = guestRequests
         sourceTools.flushVolumes = { [storage] in try await storage.flush(local.machine.neededDisks) }
         sourceTools.growDisks = { [weak self] in

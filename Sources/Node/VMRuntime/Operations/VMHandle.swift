@@ -123,14 +123,17 @@ extension VMHandle {
         guard !local.follows(machine) else { return }
         let user = local.process.user
         let attachments = try await attachments(of: machine, for: user)
+        var newAdapters: [String] = []
         for (index, interface) in machine.definition.interfaces.enumerated() {
             if local.machine.definition.interfaces.contains(where: { $0.name == interface.name }) {
                 try await tools.networks.plug(index, of: machine.definition)
             } else {
                 try await tools.networks.makeTap(index, of: machine.definition, for: user, isPlugged: true)
+                newAdapters.append(interface.name)
             }
         }
         await tools.launcher.filterSenders(of: machine)
+        try await tools.launcher.loadFirewall(of: machine, newAdapters: newAdapters)
         try await local.follow(
             machine, attachments.disks, taps: machine.definition.taps, adapters: host.adapterSettings(for: local.process))
     }

@@ -27,6 +27,8 @@ public final class NetfilterTable: Sendable {
 
     // The numbers of linux/netfilter/nf_tables.h and nfnetlink.h.
     private enum Message: UInt16 {
+        case getTable = 0xa01
+        case deleteTable = 0xa02
         case getRule = 0xa07
         case newElement = 0xa0c
         case getElement = 0xa0d
@@ -46,6 +48,27 @@ public final class NetfilterTable: Sendable {
 
     /// Refers to a table, which need not exist.
     public init(name: String) { self.name = name }
+
+    /// Returns the names of all tables of the family.
+    static func names() throws(NetfilterError) -> Set<String> {
+        var socket = try NetlinkSocket(.netfilter)
+        let replies = try socket.exchange(NetlinkSocket.message(Message.getTable.rawValue, flags: Flag.dump, netdevFamily))
+        return Set(
+            replies.compactMap { $0.dropFirst(netdevFamily.count).attribute(1) }.map { String(decoding: $0.dropLast(), as: UTF8.self) })
+    }
+
+    /// Whether the table exists. A kernel without nftables has none.
+    public func exists() throws(NetfilterError) -> Bool {
+        do { return try !exchange(request(.getTable, flags: Flag.acknowledge, [])).isEmpty } catch {
+            if error.isMissing || [EPROTONOSUPPORT, EINVAL].contains(error.code) { return false }
+            throw error
+        }
+    }
+
+    /// Deletes the table with its content.
+    public func delete() throws(NetfilterError) {
+        _ = try exchange(Self.batchBegin + request(.deleteTable, flags: Flag.acknowledge, []) + Self.batchEnd)
+    }
 
     /// Returns all elements of a set.
     public func elements(of set: String) throws(NetfilterError) -> [SetElement] {
@@ -87,8 +110,7 @@ public final class NetfilterTable: Sendable {
 
     /// Returns the rules that have a comment, in one chain or in all. A missing table or chain has none.
     public func rules(in chain: String? = nil) throws(NetfilterError) -> [Rule] {
-        let body = Self.netdevFamily + Attribute.encode(1, name) + (chain.map { Attribute.encode(2, $0) } ?? [])
-        return try exchange(NetlinkSocket.message(Message.getRule.rawValue, flags: Flag.dump, body)).compactMap { reply in
+        try exchange(request(.getRule, flags: Flag.dump, chain.map { Attribute.encode(2, $0) } ?? [])).compactMap { reply in
             let rule = reply.dropFirst(Self.netdevFamily.count)
             // NFTA_RULE_USERDATA begins with the comment's type 0 and its length.
             guard let data = rule.attribute(7), data.first == 0 else { return nil }
@@ -101,8 +123,11 @@ public final class NetfilterTable: Sendable {
     }
 
     private func request(_ message: Message, flags: UInt16, set: String, _ list: [UInt8] = []) -> [UInt8] {
-        NetlinkSocket.message(
-            message.rawValue, flags: flags, Self.netdevFamily + Attribute.encode(1, name) + Attribute.encode(2, set) + list)
+        request(message, flags: flags, Attribute.encode(2, set) + list)
+    }
+
+    private func request(_ message: Message, flags: UInt16, _ attributes: [UInt8]) -> [UInt8] {
+        NetlinkSocket.message(message.rawValue, flags: flags, Self.netdevFamily + Attribute.encode(1, name) + attributes)
     }
 
     /// Encodes NFTA_SET_ELEM_LIST_ELEMENTS, with NFTA_SET_ELEM_KEY and NFTA_SET_ELEM_TIMEOUT.

@@ -1,0 +1,200 @@
+import ClusterAPI
+import ClusterModel
+import ClusterRules
+import Executors
+import Foundation
+import Logging
+import NodeContext
+import NodeHost
+import QEMU
+
+/// Keeps the kernel's firewall tables equal to the rules of the VMs on this node (decision 0121).
+package actor VMFirewalls: NodeComponent {
+    /// A VM that has taps on this node.
+    private struct Entry {
+        var definition: VMDefinition
+        var ruleSets: [RuleSetName: FirewallRuleSet]
+        /// The tables of the filtered adapters.
+        var tables: [TapDevice: FirewallTable]
+        /// The taps of removed adapters that can still have a table.
+        var formerTaps: Set<TapDevice> = []
+        /// Why the last load failed, and when to try again.
+        var failure: (reason: String, retry: ContinuousClock.Instant)?
+    }
+
+    private static let retryInterval = Duration.seconds(5)
+    /// Each load runs a program.
+    private static let concurrentReloads = 4
+
+    package nonisolated let environment: NodeEnvironment
+    private var entries: [UUID: Entry] = [:]
+    /// The VMs whose tables are being changed, with the tasks that wait for them.
+    private var locks: [UUID: [CheckedContinuation<Void, Never>]] = [:]
+
+    package init(environment: NodeEnvironment) { self.environment = environment }
+
+    /// nil while the cluster configuration is unknown.
+    private var ruleSets: [RuleSetName: FirewallRuleSet]? {
+        get async { registry.needsQuorum ? await registry.state.map { $0.ruleSets ?? [:] } : [:] }
+    }
+
+    /// Applies the rules of a VM. It is cheap if nothing has changed.
+    ///
+    /// - Parameter newAdapters: The adapters whose taps were just created, and that QEMU does not have yet.
+    /// - Throws: If a new adapter would be unprotected. A failure on another adapter is reported, and retried in the background.
+    package func load(_ definition: VMDefinition, newAdapters: [String] = []) async throws(APIError) {
+        await lock(definition.id)
+        defer { unlock(definition.id) }
+        guard let sets = await ruleSets else {
+            if newAdapters.isEmpty { return }
+            throw error(.unreachable, "\(node) cannot load the firewall rules of \(definition.name) without the cluster configuration.")
+        }
+        if newAdapters.isEmpty, let entry = entries[definition.id], entry.definition == definition, entry.ruleSets == sets { return }
+        if let reason = await apply(definition, sets, newAdapters: newAdapters) {
+            throw error(.failed, "\(node) cannot load the firewall rules of \(definition.name). \(reason)")
+        }
+    }
+
+    /// Removes the tables of a VM whose QEMU has exited.
+    package func remove(_ definition: VMDefinition) async {
+        await lock(definition.id)
+        defer { unlock(definition.id) }
+        let entry = entries.removeValue(forKey: definition.id)
+        environment.firewallFaults.set(nil, of: definition.id)
+        for tap in Set(definition.tapDevices).union(entry.map { $0.formerTaps.union($0.tables.keys) } ?? []) {
+            do { try await TapFirewall(tap: tap).apply(nil) } catch { warn("failed to remove the firewall of a VM", definition, error) }
+        }
+    }
+
+    /// The rules of a VM, with their counters if they are loaded on this node.
+    package func status(of definition: VMDefinition) async throws -> VMFirewallStatus {
+        var adapters: [AdapterFirewallStatus] = []
+        for (tap, firewall) in await definition.firewallsByTap(with: ruleSets ?? [:]) {
+            let (counters, flows) = try await onOwnThread("firewall counters") { () throws -> (TapFirewall.Counters?, Int?) in
+                guard TapFirewall(tap: tap).hasTap, let counters = try TapFirewall(tap: tap).counters(of: FirewallTable(firewall, tap: tap))
+                else { return (nil, nil) }
+                return (counters, try FlowTable(tap: tap, adapter: firewall.adapter).count())
+            }
+            let rules = firewall.entries.enumerated().map { index, entry in
+                FirewallCounter(entry: entry, packets: counters?.entries[index]?.packets, bytes: counters?.entries[index]?.bytes)
+            }
+            adapters.append(
+                AdapterFirewallStatus(adapter: firewall.adapter, counters: rules, flows: flows, overflowDrops: counters?.overflowDrops))
+        }
+        let failure = entries[definition.id]?.failure.map { "\(node) cannot load the current rules. \($0.reason)" }
+        return VMFirewallStatus(adapters: adapters, problem: await registry.state?.missingRuleSetProblem(of: definition) ?? failure)
+    }
+
+    /// Follows the rule sets, and restores tables that another program has removed, until it is canceled.
+    package func run() async {
+        for await _ in ticks(every: .seconds(1)) {
+            guard !entries.isEmpty, let sets = await ruleSets else { continue }
+            let damaged = await findDamaged()
+            let due = entries.filter { id, entry in
+                entry.ruleSets != sets || entry.failure.map { $0.retry <= .now } ?? damaged.contains(id)
+            }
+            await withTaskGroup(of: Void.self) { group in
+                for (index, id) in due.keys.enumerated() {
+                    if index >= Self.concurrentReloads { await group.next() }
+                    group.addTask { await self.reload(id) }
+                }
+            }
+        }
+    }
+
+    /// The VMs whose tables the kernel does not enforce.
+    private func findDamaged(among ids: [UUID]? = nil) async -> Set<UUID> {
+        let tables = (ids ?? Array(entries.keys)).flatMap { id in (entries[id]?.tables ?? [:]).map { (id, $0.key, $0.value) } }
+        guard !tables.isEmpty else { return [] }
+        return await onOwnThread("check firewalls") { () throws(Never) in
+            // The reload reports the error of a table that cannot be read.
+            Set(tables.filter { _, tap, table in (try? TapFirewall(tap: tap).enforces(table)) != true }.map(\.0))
+        }
+    }
+
+    private func reload(_ id: UUID) async {
+        await lock(id)
+        defer { unlock(id) }
+        guard let entry = entries[id], let sets = await ruleSets else { return }
+        // The first check can have overlapped with a load.
+        let isDamaged = entry.failure == nil ? await !findDamaged(among: [id]).isEmpty : false
+        _ = await apply(entry.definition, sets, newAdapters: [], isForced: isDamaged || entry.failure != nil)
+        guard isDamaged, entries[id]?.failure == nil else { return }
+        let name = entry.definition.name
+        recordCondition(
+            name,
+            "Another program on \(node) removed the firewall rules of \(name), and Apus loaded them again. Open connections may have been "
+                + "interrupted. Remove \"flush ruleset\" from the node's nftables configuration.")
+    }
+
+    /// Changes the kernel. The caller holds the VM's lock.
+    ///
+    /// - Parameter isForced: Whether to compare the kernel also with the tables that have not changed.
+    /// - Returns: Why the table of a new adapter could not be loaded.
+    private func apply(
+        _ definition: VMDefinition, _ sets: [RuleSetName: FirewallRuleSet], newAdapters: [String], isForced: Bool = false
+    ) async -> String? {
+        let old = entries[definition.id]
+        let tables = definition.firewallsByTap(with: sets).map { ($0.tap, FirewallTable($0.firewall, tap: $0.tap)) }
+        var entry = Entry(definition: definition, ruleSets: sets, tables: Dictionary(uniqueKeysWithValues: tables))
+        var (failure, newAdapterFailure): (String?, String?)
+        for (adapter, tap) in zip(definition.interfaces, definition.tapDevices) {
+            let (table, isNew) = (entry.tables[tap], newAdapters.contains(adapter.name))
+            if let old, !isNew, !isForced, old.failure == nil, old.tables[tap] == table { continue }
+            do { try await TapFirewall(tap: tap).apply(table, isNew: isNew) } catch {
+                warn("failed to load the firewall of a VM", definition, error)
+                if isNew { newAdapterFailure = "\(error)" } else { failure = "\(error)" }
+            }
+        }
+        for tap in (old.map { $0.formerTaps.union($0.tables.keys) } ?? []).subtracting(definition.tapDevices) {
+            // A guest that has not released an adapter yet must keep its firewall.
+            guard !TapFirewall(tap: tap).hasTap else {
+                entry.formerTaps.insert(tap)
+                continue
+            }
+            do { try await TapFirewall(tap: tap).apply(nil) } catch {
+                warn("failed to remove the firewall of an adapter", definition, error)
+            }
+        }
+        entry.failure = (failure ?? newAdapterFailure).map { ($0, .now + Self.retryInterval) }
+        entries[definition.id] = entry
+        report(failure, of: definition)
+        return newAdapterFailure
+    }
+
+    private func report(_ failure: String?, of definition: VMDefinition) {
+        let name = definition.name
+        let fault = failure.map { NodeFault(.degraded, "cannot load the current firewall rules of \(name)", remedy: $0) }
+        environment.firewallFaults.set(fault, of: definition.id)
+        guard let failure else { return }
+        recordCondition(
+            name,
+            "\(node) cannot load the firewall rules of \(name). The previous rules stay in effect. Without previous rules, all inbound "
+                + "traffic is blocked. \(failure)")
+    }
+
+    private func warn(_ message: Logger.Message, _ definition: VMDefinition, _ error: any Error) {
+        logger.warning(message, metadata: ["vm": "\(definition.name)", "error": "\(error)"])
+    }
+
+    /// The holder runs only programs that have a timeout. A canceled task also waits, so that a cleanup is never skipped.
+    private func lock(_ id: UUID) async {
+        guard locks[id] != nil else {
+            locks[id] = []
+            return
+        }
+        await withCheckedContinuation { locks[id]?.append($0) }
+    }
+
+    private func unlock(_ id: UUID) {
+        if locks[id]?.isEmpty == false { locks[id]?.removeFirst().resume() } else { locks[id] = nil }
+    }
+}
+
+extension VMDefinition {
+    fileprivate var tapDevices: [TapDevice] { interfaces.indices.map(tap) }
+
+    fileprivate func firewallsByTap(with sets: [RuleSetName: FirewallRuleSet]) -> [(tap: TapDevice, firewall: AdapterFirewall)] {
+        firewalls(with: sets).compactMap { firewall in interfaces.firstIndex { $0.name == firewall.adapter }.map { (tap($0), firewall) } }
+    }
+}
