@@ -91,7 +91,9 @@ package actor VMFirewalls: NodeComponent {
             guard !entries.isEmpty, let sets = await ruleSets else { continue }
             let damaged = await findDamaged()
             let due = entries.filter { id, entry in
-                entry.ruleSets != sets || entry.failure.map { $0.retry <= .now } ?? damaged.contains(id)
+                if entry.ruleSets != sets || entry.formerTaps.contains(where: { !TapFirewall(tap: $0).hasTap }) { return true }
+                guard let failure = entry.failure else { return damaged.contains(id) }
+                return failure.retry <= .now
             }
             await withTaskGroup(of: Void.self) { group in
                 for (index, id) in due.keys.enumerated() {
