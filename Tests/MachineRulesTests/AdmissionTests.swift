@@ -88,6 +88,7 @@ struct AdmissionTests {
         case .backUp: "Back up"
         case .moveDisks: "Move, encrypt or decrypt disks"
         case .convertDisks: "Convert disks"
+        case .replaceQEMU: "Replace QEMU"
         case .delete: "Delete"
         case .control: "Pause, resume or reset"
         case .editTemplate: "Rename a template or convert it to a VM"

@@ -36,6 +36,7 @@ struct SettingsTableTests {
         vnc: false
         onCrash: restart
         backupFreeze: false
+        sharedMemory: true
         cloudInit:
           user: ops
           userData: |

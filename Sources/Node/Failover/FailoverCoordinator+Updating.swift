@@ -59,6 +59,7 @@ extension FailoverCoordinator {
                 if isReachable { try await nodes.perform(work, on: node.name) }
             case .drain:
                 _ = await log.submit(.pauseNode(node: node.id, drain: true, reason: "The host is being updated."))
+            case .replaceQEMU: break
             case .finish: _ = await log.submit(.nodeUpdated(node: node.id))
             case .wait(let what, _):
                 if isLate { throw APIError(.timeout, "Timed out after \(minutes) minutes while waiting until \(what).") }

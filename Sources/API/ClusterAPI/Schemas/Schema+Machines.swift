@@ -43,6 +43,7 @@ extension DiskMove: Described {}
 extension VMDevice: Described {}
 extension VMDevice.Kind: Described { public static var schemaName: String? { "DeviceKind" } }
 extension GuestRequests: Described {}
+extension QEMUStatus: Described {}
 extension GuestRequests.ShutdownReason: Described { public static var schemaName: String? { "ShutdownReason" } }
 extension VMRunState: Described {}
 extension VMStatus: Described { public static var notes: [String: Note] { ["processID": .init(.integer(minimum: 1))] } }

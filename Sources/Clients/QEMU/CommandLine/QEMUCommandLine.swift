@@ -29,6 +29,8 @@ public struct MachineHostSettings: Hashable, Sendable {
     public var vhostNet = VhostNet.unavailable(reason: "not requested")
     /// The VM generation ID. ``HardwareLayout/generationID`` requires it, and earlier layouts ignore it.
     public var generationID: UUID?
+    /// Whether the process gets ``SharedMemory``.
+    public var hasSharedMemory = false
 
     public init(
         acceleration: Acceleration, folder: MachineFolder, attachments: [String: DiskAttachment], firmwareVariables: DiskAttachment? = nil,
@@ -217,7 +219,11 @@ private struct Builder {
         // Private anonymous memory gets huge pages, and reading what was never written costs none: a pass over empty memory takes
         // no memory. With memfd the same pass would allocate every page. The name is the one QEMU itself gives, so that streams of
         // machines that were started without a backend fit too.
-        add(object: ["qom-type": "memory-backend-ram", "id": "pc.ram", "size": .number(memory.byteCount)])
+        if host.hasSharedMemory {
+            add(object: SharedMemory.backend(id: "pc.ram", byteCount: memory.byteCount))
+        } else {
+            add(object: ["qom-type": "memory-backend-ram", "id": "pc.ram", "size": .number(memory.byteCount)])
+        }
         for module in MemoryModule.all(of: definition) {
             add(object: ["qom-type": "memory-backend-ram", "id": .text(module.backendID), "size": .number(module.byteCount)])
             add("-device", module.deviceOptions)

@@ -23,16 +23,15 @@ public struct SenderFilter: Hashable, Sendable {
         // A guest that bonds its adapters sends on each from the address of the first.
         let own = definition.interfaces.map(\.mac)
         var lines = [Self.removal(of: table), "table netdev \(table) {"]
-        for (interface, port) in zip(definition.interfaces, definition.interfacePorts) where interface.isFiltered {
-            let tap = TapDevice(machine: definition.id, adapter: port).name
+        let taps = Self.taps(of: definition)
+        for (interface, tap) in taps where interface.isFiltered {
             lines += ["  chain \(tap) {", "    type filter hook ingress device \"\(tap)\" priority 0; policy accept;"]
             if interface.hasMACFilter == true { lines += Self.rules(for: own) }
             if let addresses = interface.addresses { lines += Self.rules(for: addresses, own) }
             lines.append("  }")
         }
-        for (interface, port) in zip(definition.interfaces, definition.interfacePorts) {
+        for (interface, tap) in taps {
             guard let limit = interface.bitsPerSecondLimit else { continue }
-            let tap = TapDevice(machine: definition.id, adapter: port).name
             for hook in ["ingress", "egress"] {
                 lines += [
                     "  chain \(tap)-\(hook) {", "    type filter hook \(hook) device \"\(tap)\" priority 1; policy accept;",
@@ -41,6 +40,13 @@ public struct SenderFilter: Hashable, Sendable {
             }
         }
         text = (lines + ["}"]).joined(separator: "\n") + "\n"
+    }
+
+    /// An adapter has two taps while QEMU is replaced.
+    private static func taps(of definition: VMDefinition) -> [(adapter: VMInterface, tap: String)] {
+        zip(definition.interfaces, definition.interfacePorts).flatMap { adapter, port in
+            TapDevice(machine: definition.id, adapter: port).existing.map { (adapter, $0.name) }
+        }
     }
 
     static func table(of machine: UUID) -> String { "apus-\(TapDevice.digits(of: machine))" }

@@ -28,7 +28,7 @@ public actor SenderFilters {
     private static let pause = Duration.seconds(60)
 
     /// What was last put into the kernel, by machine.
-    private var applied: [UUID: [VMInterface]] = [:]
+    private var applied: [UUID: String] = [:]
     private var tables: Set<String> = []
     private var nextLook = ContinuousClock.now
     private var nextAttempt: [UUID: ContinuousClock.Instant] = [:]
@@ -49,14 +49,14 @@ public actor SenderFilters {
         if filter == nil, access(Self.program, X_OK) != 0 { return }
         do throws(SenderFilterError) {
             try await look()
-            if applied[id] == definition.interfaces, tables.contains(table) == (filter != nil) { return }
+            if applied[id] == filter?.text ?? "", tables.contains(table) == (filter != nil) { return }
             if let filter { try await run(["-f", "-"], filter.text) } else if tables.contains(table) { try await remove(table) }
         } catch {
             nextAttempt[id] = .now + Self.pause
             throw error
         }
         if filter != nil { tables.insert(table) }
-        (applied[id], nextAttempt[id], known) = (definition.interfaces, nil, nil)
+        (applied[id], nextAttempt[id], known) = (filter?.text ?? "", nil, nil)
     }
 
     /// The machine is gone from this node.

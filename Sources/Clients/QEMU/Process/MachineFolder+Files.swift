@@ -14,7 +14,7 @@ extension MachineFolder {
     /// Makes the folder, or takes the one that is there, as it is: from then on nobody else gets this user, who does not get in yet.
     ///
     /// - Precondition: no process of this machine runs.
-    func claim(for user: MachineUser) throws(MachineProcessError) {
+    public func claim(for user: MachineUser) throws(MachineProcessError) {
         var parent = ""
         for part in path.split(separator: "/").dropLast() {
             parent += "/" + part

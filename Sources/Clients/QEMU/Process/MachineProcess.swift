@@ -7,7 +7,7 @@ public import Foundation
 ///
 /// No child of ours, so its exit code is unknown; that it ended, and its last words, are known.
 public struct MachineProcess: Sendable {
-    public let folder: MachineFolder
+    public private(set) var folder: MachineFolder
     private let handle: ProcessHandle
     /// Whom it runs as.
     public let user: MachineUser
@@ -21,12 +21,17 @@ public struct MachineProcess: Sendable {
     public let acceleration: Acceleration
     /// Whether it continues a guest from a migration or a saved state, instead of booting it.
     public let continuesGuest: Bool
+    /// Whether the guest's boot memory is ``SharedMemory``.
+    public let hasSharedMemory: Bool
+    /// The installed QEMU.
+    public static let program = "/usr/bin/qemu-system-x86_64"
 
     private init(folder: MachineFolder, handle: ProcessHandle, user: MachineUser, arguments: [String]) {
         self.folder = folder
         self.user = user
         self.handle = handle
         opensTargetItself = arguments.contains { $0.contains("\"driver\":\"iscsi\"") }
+        hasSharedMemory = SharedMemory.isUsed(in: arguments)
         layout = HardwareLayout(arguments: arguments)
         generationID = GenerationIDDevice.id(in: arguments)
         acceleration = zip(arguments, arguments.dropFirst()).contains { $0 == "-accel" && $1 == "kvm" } ? .kvm : .tcg
@@ -37,6 +42,20 @@ public struct MachineProcess: Sendable {
     public var identity: ProcessIdentity { handle.identity }
     public var processID: Int32 { handle.identity.processID }
 
+    /// Whether the installed QEMU is another file than the one that this process runs, as after an update.
+    public var isOutdated: Bool {
+        var (running, installed) = (stat(), stat())
+        guard stat("/proc/\(processID)/exe", &running) == 0, stat(Self.program, &installed) == 0 else { return false }
+        return (running.st_dev, running.st_ino) != (installed.st_dev, installed.st_ino)
+    }
+
+    /// The same process after its directory has been renamed.
+    public func moved(to folder: MachineFolder) -> MachineProcess {
+        var moved = self
+        moved.folder = folder
+        return moved
+    }
+
     /// Starts QEMU as `user` and returns when it has built the machine: disks are open, both monitors answer, no guest code has run.
     ///
     /// The folder is made anew. Files with secrets are gone when this returns, whether it succeeds or not.
@@ -44,13 +63,14 @@ public struct MachineProcess: Sendable {
     /// - Parameters:
     ///   - deadline: For QEMU to become ready; a disk that does not answer shows here. It is renewed while QEMU uses CPU time.
     ///   - relay: The relay of an incoming migration, which starts together with QEMU.
+    ///   - memory: Required with ``MachineHostSettings/hasSharedMemory``.
     /// - Throws: ``MachineProcessError``; then no process is left.
     public static func start(
-        _ commandLine: QEMUCommandLine, folder: MachineFolder, user: MachineUser, program: String = "/usr/bin/qemu-system-x86_64",
-        deadline: Duration = .seconds(20), relay: ReceivingRelay? = nil
+        _ commandLine: QEMUCommandLine, folder: MachineFolder, user: MachineUser, program: String = program,
+        deadline: Duration = .seconds(20), relay: ReceivingRelay? = nil, memory: SharedMemory? = nil
     ) async throws(MachineProcessError) -> MachineProcess {
         try await onOwnThread("start \(folder.path)") { () throws(MachineProcessError) in
-            try startBlocking(commandLine, folder: folder, user: user, program: program, deadline: deadline, relay: relay)
+            try startBlocking(commandLine, folder: folder, user: user, program: program, deadline: deadline, relay: relay, memory: memory)
         }
     }
 
@@ -118,10 +138,10 @@ extension MachineProcess {
         MachineFolder.tail(of: folder.processRecord, byteCount: 64).flatMap(ProcessIdentity.init(record:))
     }
 
-    /// As ``start(_:folder:user:program:deadline:relay:)``, on the calling thread.
+    /// As ``start(_:folder:user:program:deadline:relay:memory:)``, on the calling thread.
     static func startBlocking(
         _ commandLine: QEMUCommandLine, folder: MachineFolder, user: MachineUser, program: String, deadline: Duration,
-        relay: ReceivingRelay? = nil
+        relay: ReceivingRelay? = nil, memory: SharedMemory? = nil
     ) throws(MachineProcessError) -> MachineProcess {
         try folder.requireNoProcess()
         MachineTPM.end(in: folder)
@@ -131,7 +151,7 @@ extension MachineProcess {
             for (name, secret) in commandLine.secrets { try folder.write(Array(secret.utf8), to: name, for: user) }
             try commandLine.tpm?.start(in: folder, for: user)
             for (name, bytes) in commandLine.files { try folder.write(bytes, to: name, for: user) }
-            let identity = try spawn(program, commandLine.arguments, folder: folder, user: user)
+            let identity = try spawn(program, commandLine.arguments, folder: folder, user: user, memory: memory)
             do throws(MachineProcessError) { try relay?.start(in: folder, for: user) } catch {
                 DetachedProgram(identity: identity).endBlocking()
                 throw error
@@ -181,13 +201,15 @@ extension MachineProcess {
     }
 
     private static func spawn(
-        _ program: String, _ arguments: [String], folder: MachineFolder, user: MachineUser
+        _ program: String, _ arguments: [String], folder: MachineFolder, user: MachineUser, memory: SharedMemory?
     ) throws(MachineProcessError) -> ProcessIdentity {
         let log = try folder.createForRoot(folder.log)
         defer { close(log) }
         let record = try folder.createForRoot(folder.processRecord)
         defer { close(record) }
+        defer { withExtendedLifetime(memory) {} }
         return try DetachedProgram.spawn(
-            program, arguments, log: log, record: record, user: user.userID, group: user.groupID, groups: user.groups)
+            program, arguments, input: memory?.file.fileDescriptor ?? -1, log: log, record: record, user: user.userID, group: user.groupID,
+            groups: user.groups)
     }
 }

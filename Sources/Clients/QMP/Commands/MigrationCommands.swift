@@ -25,6 +25,8 @@ public struct QMPMigrationCapability: QMPNamedValue {
     public static let returnPath = Self(name: "return-path")
     /// The destination takes its disks only when it resumes.
     public static let lateBlockActivate = Self(name: "late-block-activate")
+    /// Skips shared memory, which the destination must have mapped too. It changes the format of the stream.
+    public static let ignoreShared = Self(name: "x-ignore-shared")
 }
 
 /// A capability and whether it is on.

@@ -66,6 +66,8 @@ public struct HostUpdate: Hashable, Sendable, Codable {
     public var missingPath: String?
     /// Version of QEMU that the pending update installs. Absent if QEMU does not change, and from older versions.
     public var dueQEMUVersion: String?
+    /// True if the pending update installs only packages of QEMU. Otherwise absent.
+    public var isQEMUOnly: Bool?
     public init(
         update: UUID?, phase: Phase, problem: String? = nil, needsRestart: Bool = false, outlook: UpgradeOutlook? = nil,
         failedServices: [String]? = nil

@@ -206,6 +206,8 @@ public struct VMStatus: Hashable, Sendable, Codable {
     ///
     /// See ``VirtioQueues``.
     public var hasEnlargedQueues: Bool?
+    /// The QEMU process of the VM. Absent if the VM has none, and from older versions.
+    public var qemu: QEMUStatus?
 
     public init(
         machine: VirtualMachine, state: VMRunState, owner: NodeName?, epoch: UInt64, processID: Int32? = nil, note: String? = nil,

@@ -95,6 +95,10 @@ package enum VMSettings {
             "backupFreeze", "Freeze for backups", .optional(\.freezesForBackup, .boolean, nilMeans: true), json: "freezesForBackup",
             level: 11, applies: .immediately, "Whether the guest agent freezes the guest's file systems for a backup."),
         .init(
+            "sharedMemory", "Shared memory", .optional(\.hasSharedMemory, .boolean, nilMeans: false), json: "hasSharedMemory", level: 25,
+            applies: .immediately,
+            "Whether QEMU can be replaced without copying the memory. It takes effect at the next start, migration or QEMU replacement."),
+        .init(
             "secureBoot", "Secure Boot", .optional(\.secureBoot, .boolean), defaultNote: forWindows, level: 22,
             "Whether UEFI enforces Secure Boot. Have the BitLocker recovery key ready before a change."),
         .init(

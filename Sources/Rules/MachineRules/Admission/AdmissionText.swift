@@ -13,6 +13,7 @@ extension VMOperation {
         case .migrate, .moveToSite, .drain, .rescue: "being prepared for migration"
         case .change, .editTemplate, .snapshot, .control: "being changed"
         case .clone, .backUp, .moveDisks, .convertDisks, .replicate: "being copied"
+        case .replaceQEMU: "being moved to a new QEMU process"
         case .delete: "being deleted"
         case .create: "being created"
         case .growDisk: "running out of space on a thin disk"

@@ -63,6 +63,12 @@ extension VMOperation {
             case .interruptedRevert: .finishFirst
             case .template: self == .change || self == .snapshot ? .refuse : .run
             }
+        case .replaceQEMU:
+            switch activity {
+            case .interruptedRevert: .run
+            case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
+            case .migration, .siteMove, .handover, .liveRestore, .standby, .template, .importing: .refuse
+            }
         case .convertDisks:
             switch activity {
             case .standby, .template: .run

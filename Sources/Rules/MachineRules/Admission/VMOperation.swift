@@ -6,6 +6,8 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
     case control
     /// Changes the name, description, tags or cloud-init settings of a template, or converts it to a VM.
     case editTemplate
+    /// Moves the running guest to a new QEMU process on the same node.
+    case replaceQEMU
 
     // Work of the node.
     case create, replicate, growDisk, restartAfterCrash
@@ -29,7 +31,7 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
         case .start, .restart, .shutDown, .powerOff, .migrate, .moveToSite, .change, .editTemplate, .snapshot, .clone, .backUp, .moveDisks,
             .convertDisks,
             .delete, .control, .replicate, .growDisk, .restartAfterCrash, .drain, .rescue, .hostShutdown, .clusterShutdown, .failover,
-            .reconcile, .step:
+            .reconcile, .step, .replaceQEMU:
             .shortOperation
         }
     }
@@ -55,7 +57,7 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
             .nothing
         case .control: .monitor
         case .start, .restart, .shutDown, .delete: .process
-        case .migrate, .moveToSite, .drain, .rescue, .clone, .backUp, .moveDisks, .convertDisks: .disks
+        case .migrate, .moveToSite, .drain, .rescue, .clone, .backUp, .moveDisks, .convertDisks, .replaceQEMU: .disks
         case .save, .change, .editTemplate, .snapshot: .diskContent
         }
     }

@@ -50,6 +50,14 @@ int cprocess_spawn_detached(const struct cprocess_spawn_request *request, struct
 // Opens a file to read, as another user may. The calling thread has no other rights from then on, and should end. -1 and errno.
 int cprocess_open_as(const char *path, uid_t user, gid_t group, const gid_t *groups, size_t group_count);
 
+// Creates a file without a name on a tmpfs of its own, which is mounted nowhere and uses huge pages where madvise(2) asks for them.
+// `capacity` is the size of the tmpfs, as for mount(8). The kernel frees both when the file is no longer open. -1 and errno.
+int cprocess_memory_file(const char *capacity);
+// Opens a path without access to its content (O_PATH). -1 and errno.
+int cprocess_open_reference(const char *path);
+// Swaps two paths atomically (RENAME_EXCHANGE). -1 and errno.
+int cprocess_exchange(const char *first, const char *second);
+
 // pidfd_open(2): -1 and errno (ESRCH when there is no such process).
 int cprocess_pidfd_open(pid_t pid);
 // pidfd_send_signal(2): never reaches another process that got the same number. -1 and errno.
