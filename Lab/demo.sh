@@ -118,13 +118,21 @@ timeout 600 "$apus" node pause n1 --drain
 "$apus" node resume n1
 
 say "7. Failover: n2 loses power while it runs the VM"
+echo "A client connects to the VM and waits for a reply. It sends nothing, so it cannot notice the failure by itself."
+"$apus" lab exec --prefix $prefix client -- "$peer" blocked $address --seconds 360 >"$work/blocked.json" & blocked=$!
+# n2 copies its list of connections to the other nodes once a second.
+sleep 3
 "$apus" lab kill --prefix $prefix n2
 cut=$(date +%s%N)
 printf 'Waiting for the VM to fail over '
 await_answer || { echo; echo "The VM did not fail over." >&2; "$apus" events >&2; exit 1; }
 # The last second was spent talking.
 away=$((($(date +%s%N) - cut) / 1000000 - 1000))
-echo " the VM responds on n1 after $away ms. Event log:"
+echo " the VM responds on n1 after $away ms."
+wait $blocked
+[ "$(value "$work/blocked.json" reset)" = 1 ] || { echo "The waiting client received no reset." >&2; "$apus" events >&2; exit 1; }
+reset=$(round "$(value "$work/blocked.json" resetDelayMs)")
+echo "The waiting client received a reset $reset ms after the guest's network had returned. Event log:"
 "$apus" events | tail -5
 "$apus" vm list
 
@@ -157,4 +165,5 @@ row "frames forwarded" "$(value "$work/quick.json" forwardedFrames)" "$(value "$
 row "memory sent" "$(($(value "$work/quick.json" transferredBytes) >> 20)) MiB" "$(($(value "$work/live.json" transferredBytes) >> 20)) MiB"
 [ "$broken" = no ] || { echo "The disk journal is corrupt." >&2; exit 1; }
 row "downtime after the power failure" "" "$away ms"
+row "reset of a waiting client after" "" "$reset ms"
 echo "disk journal: intact, one writer at a time"

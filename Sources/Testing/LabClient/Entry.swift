@@ -12,7 +12,7 @@ struct Entry: ParsableCommand {
             """,
         subcommands: [
             EchoCommand.self, UDPCommand.self, FramesCommand.self, StreamCommand.self, SinkCommand.self, JournalCommand.self,
-            RelayCommand.self, OrderCommand.self, LoadCommand.self,
+            RelayCommand.self, OrderCommand.self, LoadCommand.self, BlockedCommand.self,
         ]
     )
 }
