@@ -96,7 +96,7 @@ struct ConnectionResetLabTests {
         let second = try startClient(["10.77.0.1"], in: stage)
         defer { second.terminate() }
         try await awaitList(of: vm, on: n2, from: n1, ipv4: 1)
-        _ = try await stage.shell.apus("vm set \(vm.name) resetConnections=false")
+        try await stage.shell.run("apus vm set \(vm.name) resetConnections=false")
         try await vm.waitUntil(within: 30) { try await tables(on: n1, in: stage) == 0 }
         try await crash()
         try await Task.sleep(for: .seconds(3))

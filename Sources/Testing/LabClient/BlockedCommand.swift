@@ -58,7 +58,7 @@ struct BlockedCommand: ParsableCommand {
             }
             waiting.removeAll { $0.revents != 0 }
         }
-        if result.reset == result.connections { result.resetDelayMs = (Double(lastReset) - Double(outageEnd)) / 1e6 }
+        if result.reset == result.connections { result.resetDelayMs = Double(max(lastReset, outageEnd) - outageEnd) / 1e6 }
         try printJSON(result)
     }
 

@@ -15,6 +15,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     case devicePause = "pause-with-devices"
     case guestLoad = "guest-load"
     case firewall
+    case connectionRecording = "connection-recording"
     case quick = "quick-8G-1G-active"
     case drain = "drain-8-machines"
     case serviceMemory = "apusd-memory-20-machines"
@@ -29,6 +30,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     case manyVMs = "vms-1000"
     case failoverHeld = "failover-witness-held"
     case failoverTaken = "failover-witness-taken"
+    case connectionReset = "connection-reset"
     case failoverUnderLoad = "failover-bulk-io"
     case cephFailover = "ceph-failover"
     case hyperconvergedFailover = "ceph-failover-hyperconverged"
@@ -67,7 +69,7 @@ enum Benchmark: String, CaseIterable, Sendable {
             case .liveIdle: PairPlan(pairs: 12, pairsPerBoot: 4)
             case .devicePause: PairPlan(pairs: 20, pairsPerBoot: 10)
             case .drain: PairPlan(pairs: 6, pairsPerBoot: 6)
-            case .guestLoad: PairPlan(pairs: 24, pairsPerBoot: 6)
+            case .guestLoad, .connectionRecording: PairPlan(pairs: 24, pairsPerBoot: 6)
             case .cephDisk, .localDisk, .localDirectory, .encryptedDisk, .firewall: PairPlan(pairs: 12, pairsPerBoot: 4)
             case .failoverHeld, .failoverTaken, .failoverUnderLoad: PairPlan(pairs: 9, pairsPerBoot: 9)
             default: PairPlan(pairs: 9, pairsPerBoot: 3)
@@ -88,13 +90,13 @@ enum Benchmark: String, CaseIterable, Sendable {
     var stage: Stage {
         switch self {
         case .control, .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .liveAdapters, .devicePause, .guestLoad, .quick, .drain,
-            .serviceMemory, .diskPath, .firewall,
+            .serviceMemory, .diskPath, .firewall, .connectionRecording,
             .thinDisk, .backup, .warmImport:
             .machines
         case .memoryStream: .stream
         case .commit, .commitMany: .commit
         case .manyNodes, .manyVMs: .largeCluster
-        case .failoverHeld, .failoverTaken, .failoverUnderLoad: .failover
+        case .failoverHeld, .failoverTaken, .failoverUnderLoad, .connectionReset: .failover
         case .cephFailover: .cephFailover
         case .hyperconvergedFailover: .hyperconverged
         case .cephDisk: .cephVMs
@@ -178,6 +180,7 @@ extension Stage {
             let bench = try await FailoverBench.up(settings, programs)
             for benchmark in wanted {
                 try await measure(benchmark) {
+                    if benchmark == .connectionReset { return try await bench.connectionReset(benchmark) }
                     if benchmark == .failoverUnderLoad { try await bench.addBulkIO(settings.tools) }
                     return try await bench.rows(benchmark, isTaken: benchmark == .failoverTaken)
                 }
@@ -241,6 +244,7 @@ struct Bench: Sendable {
         case .devicePause: try await devicePause(benchmark)
         case .guestLoad, .cephDisk, .localDisk, .localDirectory, .encryptedDisk: try await guestLoad(benchmark)
         case .firewall: try await firewallLoad(benchmark)
+        case .connectionRecording: try await connectionRecording(benchmark)
         case .quick: try await quickMigration(benchmark)
         case .drain: try await drain(benchmark)
         case .serviceMemory: try await serviceMemory(benchmark)

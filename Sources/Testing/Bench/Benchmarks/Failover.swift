@@ -32,12 +32,13 @@ struct FailoverBench: Sendable {
     }
 
     /// Creates and starts a VM without an operating system.
-    static func makeMachine(_ number: Int, in cluster: ClusterSide, bulkGuest: MinimalGuest? = nil) async throws {
+    static func makeMachine(_ number: Int, in cluster: ClusterSide, bulkGuest: MinimalGuest? = nil, firmware: Firmware = .bios) async throws
+    {
         guard let mac = MACAddress(String(format: "52:54:00:77:04:%02x", number)) else { throw BenchError("Invalid MAC address.") }
         let definition = VMDefinition(
             name: try VMName("m\(number)"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: GuestShape.cpuModel,
             machineType: GuestShape.machineType,
-            firmware: bulkGuest?.directBoot(options: ["apus.bulk=0"]) ?? .bios,
+            firmware: bulkGuest?.directBoot(options: ["apus.bulk=0"]) ?? firmware,
             disks: [VMDisk(name: "root", byteCount: 1 << 20)] + (bulkGuest == nil ? [] : [VMDisk(name: "bulk", byteCount: 32 << 20)]),
             interfaces: [VMInterface(name: "net0", mac: mac, bridge: "br0")])
         let client = try cluster.client("n1")
@@ -78,19 +79,19 @@ struct FailoverBench: Sendable {
         ]
     }
 
-    private func roles(isTaken: Bool) async throws -> (victim: LabNode, survivor: LabNode) {
+    func roles(isTaken: Bool) async throws -> (victim: LabNode, survivor: LabNode) {
         let holder = try cluster.lab.node(try await cluster.holder().rawValue)
         guard let other = cluster.lab.nodes.first(where: { $0.name != holder.name }) else { throw BenchError("The lab has one node only.") }
         return isTaken ? (holder, other) : (other, holder)
     }
 
-    private func powerOn() async throws {
+    func powerOn() async throws {
         for node in cluster.lab.nodes where !node.isRunning { try await node.powerOn() }
         try await cluster.waitUntilWhole()
     }
 
     /// Restores the cluster, and moves all VMs to the node that fails next.
-    private func prepare(isTaken: Bool) async throws {
+    func prepare(isTaken: Bool) async throws {
         try await powerOn()
         // The heartbeats on the witness and the pulses of the log shall have come into their rhythm.
         try await Task.sleep(for: .seconds(2))
