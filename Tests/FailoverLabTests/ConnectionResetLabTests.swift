@@ -46,7 +46,7 @@ struct ConnectionResetLabTests {
             definition.interfaces[0].rules = ["in accept tcp port 7", "in accept icmp", "out accept tcp port 5002"].compactMap {
                 FirewallRule($0)
             }
-            _ = try await vm.client(n1).changeMachine(vm.name, ChangeMachineRequest(definition: definition))
+            _ = try await vm.client(n1).changeMachine(vm.name, ChangeMachineRequest(definition: definition, basis: nil))
 
             let client = try startClient(["10.77.0.2", "fd77::2", "--connections", "50", "--listen", "5002"], in: stage)
             defer { client.terminate() }

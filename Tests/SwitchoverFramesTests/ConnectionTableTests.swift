@@ -118,6 +118,36 @@ struct ConnectionTableTests {
         }
     }
 
+    @Test("A firewall that drops everything lets the reset pass, and what it drops is not recorded")
+    func firewall() async throws {
+        try await withNetwork { network, connections in
+            var adapter = VMInterface(name: "lan", mac: network.table.mac, bridge: "br0")
+            (adapter.inboundPolicy, adapter.outboundPolicy) = (.drop, .drop)
+            let tap = TapDevice(name: "source")
+            try await network.load(FirewallTable(AdapterFirewall(of: adapter), tap: tap).script(device: 0, keepsFlows: false))
+            for connection in connections {
+                try network.peerTap.send(Segment(connection: connection, isFromGuest: false, flags: Self.ack).frame())
+            }
+            #expect(network.next(at: network.guestTap, within: 200) == nil)
+            #expect(try network.recorded == [])
+
+            try network.interrupt(connections)
+            let flows = FlowBatch.admitting(connections.filter { $0.vlan != nil }, adapter: "lan")
+            let probe = try network.lab.inside {
+                try FlowTable(tap: tap, adapter: "lan").add(flows)
+                return try ResetProbe(tap: tap.name, mac: guest)
+            }
+            for connection in connections {
+                try probe.send(for: connection)
+                #expect(network.next(at: network.guestTap)?.connection == connection)
+                #expect(try network.pass(connection, Self.rst, fromGuest: true, sequence: ResetProbe.marker).flags == Self.ack)
+                try network.pass(connection, Self.ack)
+                try network.pass(connection, Self.rst, fromGuest: true)
+            }
+            #expect(try network.recorded == [])
+        }
+    }
+
     @Test("A full list is imported, and interrupted connections can be abandoned")
     func importing() async throws {
         try await withNetwork { network, connections in

@@ -1,3 +1,4 @@
+import ClusterModel
 import Foundation
 import SwitchoverFrames
 
@@ -65,4 +66,19 @@ extension TCPConnection {
 
     /// nftables pads each field of a key to 4 bytes.
     private static func field(_ number: UInt16) -> [UInt8] { [UInt8(number >> 8), UInt8(number & 0xff), 0, 0] }
+}
+
+extension FlowBatch {
+    /// The flows that let the packets of connections pass a firewall for five minutes.
+    static func admitting(_ connections: [TCPConnection], adapter: String) -> [FlowBatch] {
+        Dictionary(grouping: connections) { $0.guestAddress.count == 4 ? "flows4" : "flows6" }.map { set, connections in
+            var records = Data()
+            for connection in connections {
+                // The addresses, the protocol, the ports and 300 seconds.
+                records += connection.guestAddress + connection.peerAddress + [6, 0, 0, 0]
+                records += Array(connection.key.suffix(8)) + [0, 0, 1, 44]
+            }
+            return FlowBatch(adapter: adapter, set: set, records: records)
+        }
+    }
 }

@@ -92,7 +92,9 @@ struct ConnectionTable: Sendable {
             // This chain follows the firewall, and records only frames that the network delivers to the guest's MAC address.
             // Nothing that the guest sends creates a record.
             "inbound": [
-                "type filter hook egress device \"\(tap)\" priority 10;", "ether daddr != \(mac) accept comment \"flooded\"",
+                "type filter hook egress device \"\(tap)\" priority 10;",
+                // A shortcut for bulk transfers. A segment that is followed by more data is never the only one of a connection.
+                "meta length > 1000 tcp flags == ack accept", "ether daddr != \(mac) accept comment \"flooded\"",
                 "tcp flags & (syn | rst) != 0 jump inbound-control", "tcp flags & (fin | rst | ack) != ack accept",
                 "tcp ackseq \(ResetProbe.marker) accept",
             ] + Self.rules(.inbound) { kind, key in ["add @\(kind.set(.open)) { \(key) } accept"] },

@@ -4,7 +4,6 @@ import Executors
 import Foundation
 import Logging
 import NodeContext
-import Processes
 import QEMU
 import SwitchoverFrames
 
@@ -77,7 +76,7 @@ actor GuestConnections: NodeComponent {
         }
         guard !Task.isCancelled else { return }
         await recordNow()
-        do { try await Self.nft(guest.adapters.map { ConnectionTable.removal(tap: $0.tap) }.joined()) } catch {
+        do { try await PacketFilterProgram.nft.run(guest.adapters.map { ConnectionTable.removal(tap: $0.tap) }.joined()) } catch {
             log("failed to remove the connection tables of a VM", error)
         }
     }
@@ -93,7 +92,7 @@ actor GuestConnections: NodeComponent {
     private func loadTables() async throws {
         let isSameProcess = await service.storedList(of: guest.id)?.process == guest.process
         let missing = try tables.filter { try !isSameProcess || !$0.value.exists }
-        if !missing.isEmpty { try await Self.nft(missing.values.map(\.script).joined()) }
+        if !missing.isEmpty { try await PacketFilterProgram.nft.run(missing.values.map(\.script).joined()) }
         newTables = Array(missing.keys)
     }
 
@@ -126,8 +125,8 @@ actor GuestConnections: NodeComponent {
         guard !isResetting else { return }
         isResetting = true
         defer { isResetting = false }
-        let outcomes = await tables.mapAtOnce { table in
-            do { return try await self.resetConnections(in: table) } catch {
+        let outcomes = await Array(tables.keys).mapAtOnce { adapter in
+            do { return try await self.resetConnections(of: adapter) } catch {
                 if !Task.isCancelled { self.log("failed to reset the connections of a VM", error) }
                 return ResetOutcome()
             }
@@ -135,9 +134,11 @@ actor GuestConnections: NodeComponent {
         if let message = ResetOutcome.message(for: Array(outcomes.values), of: guest.name) { recordEvent(guest.name, message) }
     }
 
-    private func resetConnections(in table: ConnectionTable) async throws -> ResetOutcome {
-        let interrupted = try table.interruptedConnections()
-        guard !interrupted.isEmpty else { return ResetOutcome() }
+    private func resetConnections(of adapter: String) async throws -> ResetOutcome {
+        guard let table = tables[adapter], case let interrupted = try table.interruptedConnections(), !interrupted.isEmpty else {
+            return ResetOutcome()
+        }
+        await admitToFirewall(interrupted.filter { $0.vlan != nil }, adapter: adapter, tap: table.tap)
         let probe = try ResetProbe(tap: table.tap, mac: table.mac.bytes)
         var schedule = ProbeSchedule()
         var sendError: FrameError?
@@ -157,11 +158,14 @@ actor GuestConnections: NodeComponent {
         return ResetOutcome(interrupted: interrupted.count, remaining: remaining.count, isGuestSilent: !schedule.hasResponse)
     }
 
-    private static func nft(_ script: String) async throws {
-        let result = try await Program(["/usr/sbin/nft", "-f", "-"], timeout: .seconds(30)).run(input: script)
-        guard result.isSuccess else {
-            let reason = result.errors.split(separator: "\n").first ?? "no response"
-            throw APIError(.failed, "nft failed: \(reason). Check that the package nftables is installed.")
+    /// A probe creates its flow in the firewall, except if it has a VLAN tag, behind which the kernel does not parse it.
+    private func admitToFirewall(_ connections: [TCPConnection], adapter: String, tap: String) async {
+        guard !connections.isEmpty, let state = await registry.state,
+            let firewalls = state.machines[guest.name]?.machine.definition.firewalls(with: state.ruleSets ?? [:]),
+            firewalls.contains(where: { $0.adapter == adapter })
+        else { return }
+        do { try FlowTable(tap: TapDevice(name: tap), adapter: adapter).add(FlowBatch.admitting(connections, adapter: adapter)) } catch {
+            log("failed to admit interrupted connections to the firewall", error)
         }
     }
 
