@@ -8,7 +8,9 @@ import Testing
 @testable import ClusterTesting
 
 /// Clients that wait on idle connections get a reset after their VM has restarted.
-@Suite(.serialized, .machinesWithDirectBoot, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
+///
+/// The tests need Linux. The minimal guest has no neighbor table, and would send its response to the source MAC address of the probe.
+@Suite(.serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
 struct ConnectionResetLabTests {
     private struct Outcome: Decodable {
         var connections, reset: Int
@@ -58,7 +60,7 @@ struct ConnectionResetLabTests {
                 try await stage.node(node).restartService(with: SIGKILL)
                 try await stage.settle()
             }
-            try await vm.waitUntil(within: 30) { try await tables(on: n1, in: stage) == 1 }
+            try await vm.waitUntil(within: 30) { try await tables(on: n1, in: stage) == 0 }
             let before = try await stage.lastEvent(at: n1)
 
             try await stage.node(n2).powerOff()
@@ -75,17 +77,20 @@ struct ConnectionResetLabTests {
         }
     }
 
-    @Test("The records survive a flush of the ruleset and a crash of QEMU, and the setting turns the feature off", .timeLimit(.minutes(5)))
+    @Test("The records survive a flush of the ruleset and a crash of QEMU, and the setting turns the feature off", .timeLimit(.minutes(9)))
     func crashAndSetting() async throws {
-        let vm = try await MachinesTrait.machine(on: n1)
+        try await MachinesTrait.get().withLinuxVM(number: 3) { try await crashAndSetting(of: $0) }
+    }
+
+    private func crashAndSetting(of vm: GuestMachine) async throws {
         let stage = vm.stage
         func crash() async throws {
             let process = try #require(try vm.processes(on: n1).first)
             kill(process, SIGKILL)
             try await vm.waitUntil(within: 60) { try vm.processes(on: n1).contains { $0 != process } }
-            try await vm.waitUntil(within: 60) { try await stage.lab.guestResponds(at: "10.77.0.1") }
+            try await vm.waitUntil(within: 120) { try await stage.lab.guestResponds(at: "10.77.0.3") }
         }
-        let client = try startClient(["10.77.0.1", "--connections", "3"], in: stage)
+        let client = try startClient(["10.77.0.3", "--connections", "3"], in: stage)
         defer { client.terminate() }
         try await awaitList(of: vm, on: n2, from: n1, ipv4: 3)
         _ = try await stage.node(n1).member.check(["nft", "flush", "ruleset"])
@@ -93,7 +98,7 @@ struct ConnectionResetLabTests {
         try await crash()
         #expect(try await outcome(of: client).reset == 3)
 
-        let second = try startClient(["10.77.0.1"], in: stage)
+        let second = try startClient(["10.77.0.3"], in: stage)
         defer { second.terminate() }
         try await awaitList(of: vm, on: n2, from: n1, ipv4: 1)
         try await stage.shell.run("apus vm set \(vm.name) resetConnections=false")

@@ -30,7 +30,8 @@ extension Routes {
     ) {
         let endpoint = route.endpoint
         // The event log already records a note and its author.
-        register(endpoint, router, logged: Body.self == NoteEventRequest.self ? .debug : nil) { request, scope in
+        let isFrequent = Body.self == NoteEventRequest.self || Body.self == ConnectionLists.self
+        register(endpoint, router, logged: isFrequent ? .debug : nil) { request, scope in
             let body: Body = try await self.body(of: request, for: endpoint, from: scope)
             let call = scope.call.with(body: body as any Sendable)
             scope.body.title.withLock { $0 = endpoint.task?(call)?.title }

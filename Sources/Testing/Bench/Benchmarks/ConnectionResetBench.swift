@@ -10,11 +10,10 @@ extension FailoverBench {
     }
 
     /// The time from the return of a guest's network until 50 waiting clients have their reset.
-    ///
-    /// The minimal guest boots at once, so the delay includes everything that the new owner must prepare.
     func connectionReset(_ benchmark: Benchmark) async throws -> [Row] {
         let (number, lab) = (30, cluster.lab)
-        try await Self.makeMachine(number, in: cluster, firmware: MinimalGuest.build(lab.tools).directBoot(options: []))
+        try await Self.makeMachine(number, in: cluster, linux: LabGuestType.linux.directBoot(tools: lab.tools))
+        try await waitUntil("the guest responds", seconds: 120) { try await lab.guestResponds(at: "10.77.4.\(number)") }
         var delays: [Double] = []
         for run in 1...settings.runs {
             try await prepare(isTaken: false)

@@ -32,13 +32,12 @@ struct FailoverBench: Sendable {
     }
 
     /// Creates and starts a VM without an operating system.
-    static func makeMachine(_ number: Int, in cluster: ClusterSide, bulkGuest: MinimalGuest? = nil, firmware: Firmware = .bios) async throws
-    {
+    static func makeMachine(_ number: Int, in cluster: ClusterSide, bulkGuest: MinimalGuest? = nil, linux: Firmware? = nil) async throws {
         guard let mac = MACAddress(String(format: "52:54:00:77:04:%02x", number)) else { throw BenchError("Invalid MAC address.") }
         let definition = VMDefinition(
-            name: try VMName("m\(number)"), id: UUID(), memoryMiB: 64, vcpus: 1, cpuModel: GuestShape.cpuModel,
+            name: try VMName("m\(number)"), id: UUID(), memoryMiB: linux == nil ? 64 : 256, vcpus: 1, cpuModel: GuestShape.cpuModel,
             machineType: GuestShape.machineType,
-            firmware: bulkGuest?.directBoot(options: ["apus.bulk=0"]) ?? firmware,
+            firmware: bulkGuest?.directBoot(options: ["apus.bulk=0"]) ?? linux ?? .bios,
             disks: [VMDisk(name: "root", byteCount: 1 << 20)] + (bulkGuest == nil ? [] : [VMDisk(name: "bulk", byteCount: 32 << 20)]),
             interfaces: [VMInterface(name: "net0", mac: mac, bridge: "br0")])
         let client = try cluster.client("n1")
