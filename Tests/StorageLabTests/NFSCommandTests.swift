@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import Lab
+import LabTesting
 import Testing
 
 @testable import ClusterTesting
@@ -30,6 +31,39 @@ struct NFSCommandTests {
             try await shell.refuse("apus share remove \(LabShare.name)", with: "data")
             try await shell.run("apus disk remove data")
             #expect(try await shell.run("\(add) --label data").contains("96 MiB"))
+            #expect(try await shell.run("cd \(directory); echo *.owner") == "csv1.img.owner data.img.owner\n")
+
+            // The metadata takes 18 MiB, and a VM can use all of the rest.
+            let create = "apus vm create --volume data"
+            for size in [78, 79] {
+                try await shell.run("echo '{name: vm\(size), memory: 64 MiB, disks: [{name: root, size: \(size) MiB}]}' >/run/\(size).yaml")
+            }
+            try await shell.run("\(create) /run/79.yaml", succeeds: false)
+            try await shell.run("\(create) /run/78.yaml")
+        }
+    }
+
+    @Test("A file belongs to one cluster at a time", .timeLimit(.minutes(8)))
+    func twoClusters() async throws {
+        try await TestLab.run(prefix: labPrefix.own, nodes: 2, storage: .nfs) { lab in
+            let shell = ShellLab(lab: lab, folder: "/run")
+            let (add, directory) = ("apus disk add nfs \(LabShare.name) --label data", NFSFile.directory(on: LabShare.name))
+            for (index, node) in lab.nodes.enumerated() {
+                try await lab.formCluster(of: [node], witness: .none)
+                try await shell.run("apus share add \(LabShare.name) \(LabNetwork.sanAddress):/volumes --use volumes", on: index)
+            }
+            try await shell.run("\(add) --size 64M", on: 1)
+            try await shell.refuse(add, with: "belongs to another cluster, lab")
+            #expect(try await shell.client.disks().allSatisfy { $0.backend == nil })
+
+            try await shell.run("apus disk remove data", on: 1)
+            #expect(try await shell.run(add).contains("Volume data is ready"))
+            #expect(try await shell.run(add, on: 1, succeeds: false).contains("delete \(directory)/data.img.owner"))
+
+            // Only the claim protects the file. The first cluster must not remove the claim of its successor.
+            #expect(try await shell.run("rm \(directory)/data.img.owner; \(add)", on: 1).contains("Volume data is ready"))
+            try await shell.run("apus disk remove data")
+            try await shell.refuse(add, with: "belongs to another cluster")
         }
     }
 }

@@ -68,16 +68,30 @@ extension VolumeService {
             try file.requireMount()
             let found = try await LocalDiskStore.identify(at: file.path)
             try requireUnique(request.label, .nfs(file), id: found?.id, in: state)
-            if let found {
-                // No lock or reservation shows whether another cluster uses the file.
-                guard request.byteCount == nil || state.backends?[found.id] != nil else {
-                    throw error(.refused, "\(file.path) already exists. Choose another name. If no other cluster uses it, omit the size.")
-                }
-                return NewDisk(id: found.id, backend: .nfs(file))
+            if let found, request.byteCount != nil, state.backends?[found.id] == nil {
+                throw error(.refused, "\(file.path) already exists. Choose another name. To attach the file, omit the size.")
             }
-            let created = try await LocalDiskStore.create(at: file.path, byteCount: request.byteCount)
-            return NewDisk(id: created.id, backend: .nfs(file)) { try await LocalDiskStore.discard(created) }
+            if let cluster = state.identity, let conflict = try await NFSClaim(on: file, by: cluster.id).acquire(as: cluster.name) {
+                throw error(.refused, conflict)
+            }
+            if let found { return NewDisk(id: found.id, backend: .nfs(file)) }
+            do {
+                let created = try await LocalDiskStore.create(at: file.path, byteCount: request.byteCount)
+                return NewDisk(id: created.id, backend: .nfs(file)) { try await LocalDiskStore.discard(created) }
+            } catch {
+                await releaseClaim(on: file)
+                throw error
+            }
         }
+    }
+
+    /// Lets other clusters attach a file, unless the configuration lists it. A claim that remains does not hinder this cluster.
+    func releaseClaim(on file: NFSFile) async {
+        guard let state = await registry.state, let cluster = state.identity, state.disk(at: .nfs(file)) == nil else { return }
+        do {
+            try file.requireMount()
+            try await NFSClaim(on: file, by: cluster.id).release()
+        } catch { logger.warning("an NFS file keeps the claim of this cluster", metadata: ["file": "\(file.path)", "error": "\(error)"]) }
     }
 
     private nonisolated func requireAllNodes(toAdd label: String, on storage: String, in state: ClusterState) throws(APIError) {
@@ -153,6 +167,7 @@ extension VolumeService {
             do { try await rollBack(disk, hasListed: hasListed) } catch {
                 throw self.error(cause.code, "\(cause.message) The \(BackendSummary(disk.backend)) was kept: \(error)")
             }
+            if let file = disk.backend.nfs { await releaseClaim(on: file) }
             throw cause
         }
     }

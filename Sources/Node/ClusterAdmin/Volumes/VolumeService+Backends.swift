@@ -86,6 +86,7 @@ extension VolumeService {
             try await access?.clearRegistrations(at: storage.knownDisk(id))
         }
         try await detach(id)
+        if let file = state.backends?[id]?.nfs { await releaseClaim(on: file) }
     }
 
     /// Removes a backend disk from the configuration, and waits until the nodes have closed it.
