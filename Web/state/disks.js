@@ -25,10 +25,16 @@ export const unusedVolumesOf = cluster => allVolumes(cluster).filter(({ disk }) 
 export const isAvailable = disk => !disk.backend && !isWitness(disk)
   && (!('clusterSharedVolume' in disk.content) || disk.volumeState === 'unused' && disk.extents.length === 0)
 
+const leadingMetadata = 17 * 2 ** 20
+const trailingMetadata = 2 ** 20
+/** The bytes at both ends of every volume that hold its metadata. */
+export const metadataByteCount = leadingMetadata + trailingMetadata
+
 /** @param {Cluster} cluster @returns {Volume[]} */
 const allVolumes = cluster => [...cluster.disks.values()].flatMap(disk => {
   if (!('clusterSharedVolume' in disk.content)) return []
-  const free = pieces(disk).filter(piece => !piece.name).map(piece => piece.byteCount)
+  const free = pieces(disk).filter(piece => !piece.name).map(({ byteOffset, byteCount }) =>
+    Math.min(byteOffset + byteCount, disk.byteCount - trailingMetadata) - Math.max(byteOffset, leadingMetadata))
   return {
     id: disk.id, label: disk.content.clusterSharedVolume.label, disk,
     usedPart: 1 - (disk.freeByteCount ?? 0) / disk.byteCount, largestFree: Math.max(0, ...free),

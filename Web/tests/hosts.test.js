@@ -38,6 +38,16 @@ test('a removed volume is no volume, and its LUN is available unless it has VM d
   assert.equal(carries(disks[2]), 'Empty volume removed, not used by this cluster')
 })
 
+test('the metadata at both ends of a volume is not free space', () => {
+  const MiB = 2 ** 20
+  const largestFree = extents => {
+    const disk = { id: 'd', content: { clusterSharedVolume: { label: 'data' } }, extents, byteCount: 96 * MiB }
+    return volumesOf({ disks: new Map([['d', disk]]) })[0].largestFree / MiB
+  }
+  assert.equal(largestFree([]), 78)
+  assert.equal(largestFree([{ name: 'web/root', extent: { byteOffset: 17 * MiB, byteCount: 78 * MiB } }]), 0)
+})
+
 test('the share form accepts locations and users as they are written elsewhere', () => {
   const request = fields => JSON.parse(JSON.stringify(shareRequestOf({ ...shareFormOf({ name: 'NAS' }), ...fields }, false)))
   const share = { name: 'nas', use: 'backups', server: 'fs1' }

@@ -11,7 +11,7 @@ import { Sign } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
 import { useCapacity } from '../state/capacity.js'
 import { complaintsOf } from '../state/complaints.js'
-import { carries, imageOf, isAvailable, isEmpty, pieces, unreadableName, unusedVolumesOf, volumesOf } from '../state/disks.js'
+import { carries, imageOf, isAvailable, isEmpty, metadataByteCount, pieces, unreadableName, unusedVolumesOf, volumesOf } from '../state/disks.js'
 import { refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { bytes, counted, outOf, percent } from '../words/numbers.js'
@@ -92,6 +92,7 @@ const VolumeSection = ({ volume: { label, disk, usedPart, largestFree }, nodes, 
     disk.volumeState === 'unused' && h('p', 'Not used by this cluster'),
     h('p', `${outOf(bytes(disk.byteCount * usedPart), bytes(disk.byteCount))} used, ${percent(usedPart)}`,
       fullAt && `. Full ${ahead(fullAt)} at the current growth rate`),
+    disk.extents.length === 0 && h('p', `The metadata of a volume uses ${bytes(metadataByteCount)}`),
     h('p', `Largest contiguous free space: ${bytes(largestFree)}`),
     disk.pendingDiscardByteCount !== undefined && h('p', `Being returned to Ceph: ${bytes(disk.pendingDiscardByteCount)}`)),
   disk.grownByteCount && disk.volumeState !== 'unused'
