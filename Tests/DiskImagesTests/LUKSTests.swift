@@ -52,8 +52,9 @@ import Testing
 
     @Test func storesOnlyCiphertext() async throws {
         let volume = try await formatted()
-        #expect(try await LUKSHeader.isPresent(in: volume))
-        #expect(try await !LUKSHeader.isPresent(in: Volume(payloadBytes: 0)))
+        #expect(try await LUKSHeader.isPresent(in: volume, for: Self.passphrase))
+        #expect(try await !LUKSHeader.isPresent(in: volume, for: "the passphrase of another VM"))
+        #expect(try await !LUKSHeader.isPresent(in: Volume(payloadBytes: 0), for: Self.passphrase))
         let plaintext = LUKSBytes(in: volume, passphrase: Self.passphrase)
         #expect(plaintext.byteCount == 1 << 20 && plaintext.blockByteCount == 4_096)
         let last = plaintext.byteCount - UInt64(marker.count)

@@ -85,6 +85,39 @@ struct SiteEncryptionTests {
         }
     }
 
+    @Test("A test failover and a backup verification boot an encrypted UEFI guest, and store no plaintext")
+    func testCopies() async throws {
+        try await TwoSites.run { sites in
+            let (hq, dr) = (sites.hq, sites.dr)
+            try await addKey("1a", at: hq)
+            let second = try await addKey("2b", at: dr)
+            let guest = try await sites.guest(1, type: .linux, firmware: .uefi) {
+                $0.isEncrypted = true
+                $0.disks.append(VMDisk(name: "extra", byteCount: 16 << 20))
+            }
+            try await write("old", to: "b c", in: guest, at: hq)
+            try await guest.replicate(every: "1h")
+
+            try await dr.apus("replica test web1")
+            let machine = try await dr.client().machine(VMName("web1-test")).machine
+            #expect(machine.encryption?.key == second)
+            let copy = SiteGuest(sites: sites, name: machine.name, id: machine.definition.id, address: guest.address)
+            try await expect("old", on: "b c", in: copy, at: dr)
+            try await write("new", to: "b c", in: copy, at: dr)
+            for site in sites.all { #expect(try await !hasMarker(site), "\(site.name)") }
+            try await dr.apus("replica test web1 --stop")
+
+            let repository = try TemporaryPath.directory("verify", in: "/tmp")
+            try await hq.apus("backup add nightly web1 --to \(repository.path)/backups --no-verify")
+            try await hq.apus("vm backup web1")
+            try await hq.apus("vm stop web1 --force")
+            let request = VerifyBackupRequest(machine: guest.name, port: 7, address: IPNetwork(guest.address), seconds: 300)
+            let report = try await hq.client().call(Endpoints.verifyBackup, body: request)
+            #expect(report.answeredBy == "port 7", "\(report.problem ?? "")")
+            #expect(try await !hasMarker(hq))
+        }
+    }
+
     private let marker = "SECRET-MARKER"
 
     @discardableResult

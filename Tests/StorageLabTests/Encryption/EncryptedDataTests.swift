@@ -130,6 +130,37 @@ struct EncryptedDataTests {
         }
     }
 
+    @Test("A change to UEFI that was interrupted does not keep the previous content of the new space", .timeLimit(.minutes(10)))
+    func interruptedChangeToUEFI() async throws {
+        try await ShellLab.with(csvGiB: 1) { shell in
+            _ = try await shell.client.call(Endpoints.addEncryptionKey, body: key)
+            let (node, stage) = (shell.lab.nodes[0], ClusterStage(shell.lab, hasWitness: true))
+            // The old data is the start of the first VM's disk, so the cases find their own header, a foreign one, and random data.
+            for (name, isEncrypted) in [("first", true), ("second", true), ("plain", false)] {
+                try await shell.run(
+                    "echo '{name: \(name), memory: 128 MiB, encrypted: \(isEncrypted), disks: [{name: root, size: 4 MiB}]}' >vm.yaml; "
+                        + "apus vm create vm.yaml")
+                let held = try node.hold("variables-allocated")
+                async let change = shell.run("apus vm set \(name) firmware=uefi", succeeds: false)
+                try await shell.run("timeout 120 sh -c 'until grep -q reached /run/apus/hold/variables-allocated; do sleep 0.1; done'")
+                try stage.signal(n1, SIGKILL, "apusd")
+                try held.release()
+                _ = try await change
+                try await stage.settle()
+
+                let variables = try #require(await shell.client.machine(VMName(name)).machine.firmwareVariables)
+                let old = try #require(await shell.client.machine(VMName("first")).machine.extents["root"])
+                let file = try shell.lab.backingFile(lun: 2)
+                let range = ["skip=\(old.byteOffset >> 20)", "seek=\(variables.byteOffset >> 20)", "count=\(variables.byteCount >> 20)"]
+                try await shell.lab.san.check(["dd", "if=\(file)", "of=\(file)", "bs=1M", "conv=notrunc,fsync"] + range)
+
+                // Secure Boot needs a valid store, and the start needs the right passphrase.
+                try await shell.run("apus vm set \(name) firmware=uefi; apus vm set \(name) secureBoot=yes")
+                try await shell.run("apus vm start \(name); apus vm stop \(name) --force")
+            }
+        }
+    }
+
     private func encryption(of name: String, _ shell: ShellLab) async throws -> VMEncryption {
         try #require(await shell.client.machine(VMName(name)).machine.encryption, "\(name) is not encrypted")
     }

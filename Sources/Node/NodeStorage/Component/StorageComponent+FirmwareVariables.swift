@@ -12,6 +12,15 @@ extension StorageComponent {
         return try await storage.content(of: machine.location(of: VirtualMachine.firmwareVariablesName))
     }
 
+    /// Whether the space for the UEFI variables of a VM contains a variable store. An interrupted change can leave old data there.
+    package nonisolated func hasVariableStore(_ machine: VirtualMachine) async throws -> Bool {
+        guard machine.firmwareVariables != nil, try await !storage.lacksHeader(machine.location(of: VirtualMachine.firmwareVariablesName)),
+            let bytes = try await openFirmwareVariables(of: machine)
+        else { return false }
+        // The signature of a firmware volume. A store with other damage is kept, because the TPM state follows it.
+        return try await bytes.read(at: 0, count: bytes.blockByteCount).dropFirst(40).starts(with: "_FVH".utf8)
+    }
+
     /// Formats and zeroes the new space for the UEFI variables of a VM, and returns it; nil if it has none.
     package nonisolated func createFirmwareVariables(of machine: VirtualMachine) async throws -> (any ImageBytes)? {
         guard let bytes = try await openFirmwareVariables(of: machine) else { return nil }

@@ -34,10 +34,10 @@ extension StorageAccess {
             to: filter(rawBytes(of: location.extents)), passphrases: [key.passphrase(for: encryption).exposed, key.secret.exposed])
     }
 
-    /// Whether an allocation is encrypted and was never formatted.
+    /// Whether an allocation is encrypted and was never formatted for its VM.
     package func lacksHeader(_ location: DiskLocation) async throws -> Bool {
-        guard location.encryption != nil else { return false }
-        return try await !LUKSHeader.isPresent(in: rawBytes(of: location.extents))
+        guard let encryption = location.encryption else { return false }
+        return try await !LUKSHeader.isPresent(in: rawBytes(of: location.extents), for: passphrase(for: encryption).exposed)
     }
 
     /// The passphrase of a VM's containers. QEMU and the helpers receive it instead of the cluster key.

@@ -198,10 +198,11 @@ package enum Reconfiguration {
                 try await vm.storage.open(disk, of: larger).create(temporaryDirectory: vm.configuration.directories.state)
             }
         }
-        // An interrupted change to UEFI can leave the variables of an encrypted VM without a header.
+        if needsVariables { await vm.tools.departures.pausePoint.wait(at: "variables-allocated") }
+        // An interrupted change to UEFI can leave the space for the variables with its previous content.
         var createsVariables = needsVariables
         if !needsVariables, wanted.firmware == .uefi, machine.definition.firmware != .uefi {
-            createsVariables = try await vm.storage.lacksHeader(larger.location(of: VirtualMachine.firmwareVariablesName))
+            createsVariables = try await !vm.hasVariableStore(larger)
         }
         if createsVariables, let variables = try await vm.createFirmwareVariables(of: larger) {
             try await vm.writeFirmwareVariables(to: variables, of: wanted)
