@@ -51,8 +51,8 @@ public enum VolumeError: Error, Hashable, CustomStringConvertible {
         case .alreadyOwned(let vm, let slot): "VM \(vm) already has ownership slot \(slot.index) of \(slot.disk)."
         case .notOwned(let slot): "Ownership slot \(slot.index) of \(slot.disk) has no owner."
         case .recordUnreadable(let slot, let why):
-            "Ownership slot \(slot.index) of \(slot.disk) cannot be read: \(why). Its VM will not start on any node until you verify that "
-                + "the VM is not running and clear the record."
+            "Ownership slot \(slot.index) of \(slot.disk) is damaged: \(why). Its VM cannot start or fail over. Copy the VM with "
+                + "`apus vm clone NAME NEW-NAME`, and then delete the original. See troubleshooting.md: A VM does not start."
         case .writeFailed(let slot, let error): "Ownership slot \(slot.index) of \(slot.disk): \(error)"
         }
     }
