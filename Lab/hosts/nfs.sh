@@ -6,7 +6,7 @@
 #   validate   runs the NFS validation tests, which must pass, and must fail while the export is read-only
 #   boot       creates a volume, and starts a guest that writes a journal to its disk
 #   migrate    migrates it live
-#   watchdog   arms softdog on both nodes, which the following steps require
+#   watchdog   arms softdog as a precise watchdog on both nodes, which the following steps require
 #   outage     cuts the power of the server; apusd must respond, no host may reset, and the guest must continue without a lost write
 #   fenced     cuts the node off and reconnects it after the failover; it must not overwrite the data of its successor
 #   power      cuts the power of the node, and prints a row for Bench/README.md
@@ -165,10 +165,10 @@ step_watchdog() {
     on "$host" 120 "set -e
       echo 'blacklist i6300esb' >/etc/modprobe.d/softdog.conf; echo softdog >/etc/modules-load.d/softdog.conf
       modprobe -r i6300esb; modprobe softdog
-      printf 'watchdog:\n  seconds: $watchdog_seconds\n' >>/etc/apus/node.yaml; sync; systemctl restart apusd" || die "cannot load softdog on $host"
+      printf 'watchdog:\n  seconds: $watchdog_seconds\n  precise: true\n' >>/etc/apus/node.yaml; sync; systemctl restart apusd" || die "cannot load softdog on $host"
     eventually 120 "$host rejoins" on "$host" 60 "apus cluster status"
   done
-  eventually 120 "the watchdogs are armed" holds n1 cluster/fencing '[.. | .watchdogSeconds? | numbers]' 'length == 2'
+  eventually 120 "the watchdogs are armed" holds n1 cluster/fencing '[.nodes[].isWatchdogPrecise]' '. == [true, true]'
 }
 
 step_outage() {

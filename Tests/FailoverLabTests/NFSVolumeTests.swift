@@ -125,6 +125,54 @@ struct NFSVolumeTests {
         }
     }
 
+    @Test(
+        "A precise watchdog spares a node with quorum, and has reset it before the failover although its feeder dies",
+        .timeLimit(.minutes(8)))
+    func preciseWatchdog() async throws {
+        try await ClusterStage.run(nodes: 2, hasWitness: true, storage: .nfs) { stage in
+            try await GuestMachine.prepare(stage)
+            let guest = GuestMachine(stage, number: 1)
+            try await guest.create()
+            _ = try await guest.client().startMachine(guest.name)
+            try await guest.awaitRecords(beyond: 0)
+            try await guest.migrate(to: n2)
+            let (client, victim) = (try guest.client(), try stage.node(n2))
+            let watchdog = try LabWatchdog(of: victim, seconds: 10, isPrecise: true)
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask { try await watchdog.run() }
+                try await victim.reconfigure { watchdog.added(to: $0) }
+                try await requirePreciseWatchdog(client)
+
+                // Only quorum permits the feeds of a new feeder, for longer than the timeout.
+                try #require(victim.signal(SIGSTOP, processesNamed: "apus-heartbeat") > 0)
+                try #require(victim.signal(SIGKILL, processesNamed: "apus-watchdog") > 0)
+                try await Task.sleep(for: .seconds(16))
+                try #require(victim.isRunning, "A node with quorum was reset.")
+                try #require(victim.signal(SIGCONT, processesNamed: "apus-heartbeat") > 0)
+                try await requirePreciseWatchdog(client)
+
+                try await victim.cut(.cluster)
+                try await stage.wait(untilIsolated: n2, seenFrom: n1)
+                try await client.call(Endpoints.fenceNode, n2)
+                // If the exit of the feeder closed the device, the reset would come after the failover.
+                try await Task.sleep(for: .seconds(7))
+                try #require(victim.signal(SIGKILL, processesNamed: "apus-watchdog") > 0)
+                try await guest.waitUntil(within: 90) { try !guest.processes(on: n1).isEmpty }
+                #expect(!victim.isRunning)
+                group.cancelAll()
+            }
+            try await guest.awaitRecords(beyond: guest.lastRecord())
+            try await guest.checkJournal()
+            try await expectLastFence(by: "no quorum for 13 s", client)
+        }
+    }
+
+    private func requirePreciseWatchdog(_ client: NodeClient) async throws {
+        try await requireEventually(within: 90, every: 500) {
+            try await client.call(Endpoints.fencing).nodes.contains { $0.isWatchdogPrecise == true }
+        }
+    }
+
     private func copyAndGrow(_ thick: GuestMachine, _ thin: GuestMachine) async throws {
         let (shell, repository) = (thick.stage.shell, try TemporaryPath.directory("nfs", in: "/tmp"))
         let acknowledged = thick.lastRecord()
