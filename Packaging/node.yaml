@@ -45,9 +45,11 @@ addresses:
 
 # The host watchdog. If the host has neither quorum nor access to its
 # volumes for this time (10 to 300 seconds), it is reset with all its VMs.
+# Set precise only after you have measured that the device expires on time.
 #watchdog:
 #  device: /dev/watchdog
 #  seconds: 15
+#  precise: false
 
 # The web console.
 #console:
