@@ -9,7 +9,7 @@
 #   watchdog   arms softdog as a precise watchdog on both nodes, which the following steps require
 #   outage     cuts the power of the server; apusd must respond, no host may reset, and the guest must continue without a lost write
 #   fenced     cuts the node off and reconnects it after the failover; it must not overwrite the data of its successor
-#   power      cuts the power of the node, and prints a row for Bench/README.md
+#   power      cuts the power of the node, and prints a row for Bench/README.md and the log of the failover
 #   unmounted  boots the other node without the server; it must create no file on its system disk
 #
 # Without steps it runs all of them, and then removes the hosts unless KEEP=1 is set. With steps it keeps the hosts, so you can repeat a step.
@@ -207,15 +207,17 @@ step_fenced() {
 }
 
 step_power() {
-  local record start
+  local record start booted
   prepare_failover
   record=$(ticks "$active") start=$EPOCHREALTIME
   "$hosts" power-off "$active"
-  on "$standby" 240 "until grep -aqs BOOTED $(serial_log tick); do sleep 0.2; done" || die "the VM does not restart on $standby"
+  booted=$(on "$standby" 240 "until grep -aqs BOOTED $(serial_log tick); do sleep 0.2; done; date +%T.%2N") || die "the VM does not restart on $standby"
   awk -v seconds="$start" -v end="$EPOCHREALTIME" -v slowdown="$slowdown" -v goal=$((watchdog_seconds + 5)) 'BEGIN {
     seconds = (end - seconds) / slowdown
     printf "| nfs-failover | %.1f s | %d s or less | %s |\n", seconds, goal, seconds <= goal ? "yes" : "**no**"
   }'
+  echo "The guest booted at $booted, after these steps:"
+  on "$standby" 60 "journalctl --no-pager -o short-precise -u apusd --since -60s"
   check_successor "$record"
 }
 
