@@ -1,6 +1,7 @@
 import ClusterModel
 import Foundation
 import Lab
+import NodeClient
 import Testing
 
 @testable import ClusterTesting

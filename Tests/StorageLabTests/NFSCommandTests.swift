@@ -2,6 +2,7 @@ import ClusterModel
 import Foundation
 import Lab
 import LabTesting
+import NodeClient
 import Testing
 
 @testable import ClusterTesting

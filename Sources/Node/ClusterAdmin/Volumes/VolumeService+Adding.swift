@@ -5,6 +5,7 @@ import ClusterRules
 import EmulatedDisks
 import Executors
 import Foundation
+import Logging
 import NodeContext
 import NodeStorage
 import SharedDisks
