@@ -16,6 +16,7 @@
         'Get-ApusQuorum', 'Set-ApusQuorum', 'Get-ApusSite', 'Get-ApusTask', 'Stop-ApusTask', 'Wait-ApusTask', 'Get-ApusTemplate',
         'Backup-ApusVM', 'Checkpoint-ApusVM', 'Get-ApusVM', 'Move-ApusVM', 'New-ApusVM', 'Remove-ApusVM', 'Restart-ApusVM',
         'Restore-ApusVM', 'Resume-ApusVM', 'Save-ApusVM', 'Set-ApusVM', 'Start-ApusVM', 'Stop-ApusVM', 'Suspend-ApusVM',
+        'Update-ApusVMProcess',
         'Get-ApusVMCheckpoint', 'Remove-ApusVMCheckpoint', 'Restore-ApusVMCheckpoint', 'Complete-ApusVMFailover',
         'Start-ApusVMFailover', 'Stop-ApusVMFailover', 'Add-ApusVMHardDiskDrive', 'Set-ApusVMHardDiskDrive',
         'Connect-ApusVMNetworkAdapter', 'Enable-ApusVMReplication', 'Get-ApusVMReplication', 'Remove-ApusVMReplication',

@@ -91,6 +91,7 @@ Test-Case 'Power states' {
     Assert-Equal (Start-ApusVM web -PassThru).State Running
     Assert-Equal (Suspend-ApusVM web -PassThru).State Paused
     Assert-Equal (Resume-ApusVM web -PassThru).State Running
+    Assert-Equal (Update-ApusVMProcess web -PassThru).State Running
     Assert-Equal (Save-ApusVM web -PassThru).State Saved
     Assert-Equal (Start-ApusVM web -PassThru).State Running
     Assert-Equal (Restart-ApusVM web -Type Reset -PassThru).State Running

@@ -5,7 +5,7 @@ import { order } from '../state/orders.js'
 import { some } from '../words/numbers.js'
 
 /**
- * Restart, pause, resume, save and reset. An action is listed only if it applies to one of the VMs.
+ * Restart, pause, resume, save, reset and the replacement of QEMU. An action is listed only if it applies to one of the VMs.
  * @param {VMStatus[]} machines
  * @param {string | undefined} reason why the user cannot run them
  * @returns {Action[]}
@@ -21,6 +21,7 @@ export function powerActions(machines, reason) {
     ...action('Pause', running, names => send('Pausing', 'pause', names)),
     ...action('Resume', paused, names => send('Resuming', 'resume', names)),
     ...action('Save state…', [...running, ...paused], save),
+    ...action('Replace QEMU…', [...running, ...paused], replaceQEMU),
     ...action('Reset…', running, reset, true),
     ...action('Discard saved state…', saved, discard, true),
   ]
@@ -44,6 +45,18 @@ async function save(names) {
     text: 'The memory is written to the volume, and the VM stops. At its next start, the guest continues where it left off.',
   })
   if (yes !== undefined) send('Saving', 'save', names)
+}
+
+/** @param {string[]} names */
+async function replaceQEMU(names) {
+  const yes = await ask({
+    title: `Replace QEMU of ${some(names)}?`, yes: 'Replace QEMU',
+    text: 'The guest continues in a new process of the installed QEMU, after a pause as short as that of a live migration. '
+      + 'A VM without shared memory needs free memory on its node for a copy.',
+  })
+  if (yes === undefined) return
+  // One at a time, because each copy needs the free memory of the node.
+  for (const name of names) await order(`Replacing QEMU of ${name}`, 'POST', route('machines', name, 'replace-qemu'))
 }
 
 /** @param {string[]} names */

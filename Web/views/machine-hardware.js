@@ -44,7 +44,7 @@ export function MachineHardware({ machine }) {
 const fact = (label, value) => value && together(h('dt', label), h('dd', value))
 
 /** @param {{ machine: VMStatus, isComplete?: boolean }} props isComplete: adds the settings that the summary omits */
-export function System({ machine: { machine: { definition, encryption, erasure }, generationID, hasEnlargedQueues }, isComplete }) {
+export function System({ machine: { machine: { definition, encryption, erasure }, generationID, hasEnlargedQueues, qemu }, isComplete }) {
   const { name, guest, boot, maxVCPUs, maxMemoryMiB } = definition
   const { secureBoot, tpm } = securityOf(definition)
   return h('section',
@@ -55,8 +55,10 @@ export function System({ machine: { machine: { definition, encryption, erasure }
       fact('Secure Boot', secureBoot ? 'Enabled' : 'Disabled'),
       fact('TPM', tpm ? 'TPM 2.0' : 'None'),
       fact('Encryption', encryption && `LUKS, key ${encryption.key}${erasure ? '. The previous data is being erased.' : ''}`),
+      fact('QEMU', qemu && (isComplete || qemu.isOutdated) && `${qemu.version}${qemu.isOutdated ? '. Outdated: use Replace QEMU.' : ''}`),
       isComplete && together(
         fact('Memory', mebibytes(definition.memoryMiB)),
+        fact('Shared memory', qemu?.hasSharedMemory && 'In use'),
         fact('vCPUs', String(definition.vcpus)),
         fact('Hot-add', (maxVCPUs || maxMemoryMiB) && `Up to ${resourcesLabel({ vcpus: maxVCPUs, memoryMiB: maxMemoryMiB })}`),
         fact('CPU model', definition.cpuModel),

@@ -27,6 +27,7 @@ export function UpdateHosts() {
     title: 'Confirmation', word: 'Start update', next: update, isReady: isPath && chosen.length > 0,
     show: () => together(
       h('p', 'Apus updates the selected hosts one at a time. It migrates the VMs off each host, live where possible, and back afterward.'),
+      h('p', 'If only QEMU changes, the VMs stay on their hosts, and Apus replaces their QEMU processes.'),
       h('p', 'The update stops at the first host that does not come back healthy. Any node can restart during the update, including this one.'),
       names.map(name => h(CheckField, {
         key: name, label: name, isOn: chosen.includes(name),

@@ -87,6 +87,8 @@ export const commandActions = [
   ['vm stop * --force', 'Power off…', 'machines/*'],
   ['vm stop *', 'Shut down…', 'machines/*'],
   ['vm restart *', 'Restart…', 'machines/*'],
+  ['vm replace-qemu --outdated', 'Replace QEMU…', 'machines'],
+  ['vm replace-qemu *', 'Replace QEMU…', 'machines/*'],
   ['vm resume *', 'Resume', 'machines/*'],
   ['vm save * --discard', 'Discard saved state…', 'machines/*'],
   ['vm backup *', 'Export to files…', 'machines/*'],

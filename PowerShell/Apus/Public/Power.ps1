@@ -147,3 +147,28 @@ function Save-ApusVM {
         }
     }
 }
+
+<#
+.SYNOPSIS
+Moves a running VM to a new process of the installed QEMU, without a restart of the guest.
+.EXAMPLE
+Get-ApusVM | Where-Object IsQemuOutdated | Update-ApusVMProcess
+#>
+function Update-ApusVMProcess {
+    [CmdletBinding(SupportsShouldProcess)]
+    [OutputType('Apus.VM')]
+    param(
+        # The VMs: names, wildcards or objects.
+        [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [Alias('VM', 'VMName')] [object[]] $Name,
+        # Returns the VM.
+        [switch] $PassThru,
+        # The connection to use instead of the default one.
+        [ValidateNotNull()] [Apus.Connection] $Cluster
+    )
+    process {
+        Invoke-ForEach $PSCmdlet VM $Name 'Replace QEMU' {
+            $null = Invoke-Route 'POST /v1/machines/{name}/replace-qemu' $item.Name
+            if ($PassThru) { Invoke-Route 'GET /v1/machines/{name}' $item.Name | ConvertTo-Output VM }
+        }
+    }
+}

@@ -12,18 +12,22 @@ extension FailoverCoordinator {
     /// Returns the stream of statuses of a migration.
     package typealias MigrationStream = @Sendable (UUID) async throws -> AsyncThrowingStream<MigrationStatus, any Error>
 
+    /// Replaces the QEMU process of a VM.
+    package typealias ReplaceQEMU = @Sendable (VMName) async throws(APIError) -> Void
+
     /// Creates a coordinator that acts on the real cluster.
     ///
     /// - Parameters:
     ///   - machines: The VM operations of this node.
     ///   - followMigration: Streams the status of an outgoing migration of this node.
+    ///   - replaceQEMU: Acts on the VMs of this node.
     package init(
         environment: NodeEnvironment, context: ClusterContext, machines: any MachineOperations, storage: StorageAccess,
-        volumes: VolumeAccess, followMigration: @escaping MigrationStream
+        volumes: VolumeAccess, followMigration: @escaping MigrationStream, replaceQEMU: @escaping ReplaceQEMU
     ) {
         self.init(
             node: environment.configuration.node, log: context, changes: context.delegate.placementChanges,
-            nodes: APINodes(environment: environment, local: machines, followLocal: followMigration),
+            nodes: APINodes(environment: environment, local: machines, followLocal: followMigration, replaceLocal: replaceQEMU),
             devices: HostDevices(environment: environment, storage: storage, volumes: volumes),
             heartbeats: HeartbeatMonitor(
                 context: context, storage: storage, peerLease: PeerLeaseRenewal(environment: environment, engine: context.engine),
@@ -37,6 +41,7 @@ private struct APINodes: ClusterNodes, NodeComponent {
     let environment: NodeEnvironment
     let local: any MachineOperations
     let followLocal: FailoverCoordinator.MigrationStream
+    let replaceLocal: FailoverCoordinator.ReplaceQEMU
 
     func facts(of node: NodeName) async throws(APIError) -> NodeFacts { try await operations(of: node, seconds: 2).facts() }
     func machines(on node: NodeName) async throws(APIError) -> [VMStatus] { try await operations(of: node).ownMachines() }
@@ -64,6 +69,10 @@ private struct APINodes: ClusterNodes, NodeComponent {
     }
     func hostUpdate(of node: NodeName) async throws(APIError) -> HostUpdate { try await host(of: node).hostUpdate() }
     func perform(_ work: HostWork, on node: NodeName) async throws(APIError) { try await host(of: node).work(work) }
+    func replaceQEMU(of vm: VMName, on name: NodeName) async throws(APIError) {
+        if name == node { return try await replaceLocal(vm) }
+        _ = try await client(of: name, seconds: 36_000).call(Endpoints.replaceQEMU, vm)
+    }
 
     private func operations(of name: NodeName, seconds: Int = 5) throws(APIError) -> any MachineOperations {
         if name == node { local } else { try client(of: name, seconds: seconds) }

@@ -22,10 +22,15 @@ extension FailoverCoordinator {
         }
         // A request to a node that is down would only wait for its deadline.
         let isReachable = node.name == self.node || node.presence == .up
-        let progress = isReachable ? try? await nodes.hostUpdate(of: node.name) : nil
+        var progress = isReachable ? try? await nodes.hostUpdate(of: node.name) : nil
+        var outdated = OutdatedVMs()
+        if progress?.phase == .installed || progress?.phase == .current {
+            if let found = await outdatedVMs(on: node, in: update) { outdated = found } else { progress = nil }
+        }
         var step = UpdateStep(
             for: node, progress, hasMachines: await hasMachines(node, state), in: update,
-            isReturning: await awaitsFailback(state))
+            isReturning: await awaitsFailback(state), outdated: outdated.state)
+        if step == .drain, state.nodes.count == 1 { step = .stop(because: outdated.failure ?? node.singleNodeUpdateRefusal) }
         if step == .drain || step == .order(.install), let reason = await qemuObstacle(to: node, progress, state) {
             step = .stop(because: reason)
         }
@@ -44,7 +49,7 @@ extension FailoverCoordinator {
             await announce(message)
             return
         }
-        if await hasProgressed(node, state) || updating?.step != step { updating = (step, clock.now) }
+        if await hasProgressed(node, state) || updating?.step != step || replacements.inProgress != nil { updating = (step, clock.now) }
         let minutes = if case .wait(_, let minutes) = step { minutes } else { 30 }
         let isLate = updating.map { clock.now - $0.since > .seconds(60 * minutes) } ?? false
         do {
@@ -59,7 +64,9 @@ extension FailoverCoordinator {
                 if isReachable { try await nodes.perform(work, on: node.name) }
             case .drain:
                 _ = await log.submit(.pauseNode(node: node.id, drain: true, reason: "The host is being updated."))
-            case .replaceQEMU: break
+            case .replaceQEMU:
+                await announce("Replacing the QEMU processes on \(node.name).")
+                if let request = outdated.next { beginReplacement(request) }
             case .finish: _ = await log.submit(.nodeUpdated(node: node.id))
             case .wait(let what, _):
                 if isLate { throw APIError(.timeout, "Timed out after \(minutes) minutes while waiting until \(what).") }

@@ -44,6 +44,9 @@ package actor FailoverCoordinator {
     var cephWait = CephWait()
     /// The last warning of the update in progress about a new QEMU version.
     var qemuWarning: String?
+    var replacements = Replacements()
+    /// The VMs whose QEMU the update replaces.
+    let dueReplacements = Inbox<Replacements.Request>(keepsLast: true)
     /// Since when each node has accepted VMs, as far as this leader has seen.
     var wellSince: [NodeID: Duration] = [:]
     private var quarantine = QuarantineTimer()
@@ -83,6 +86,7 @@ package actor FailoverCoordinator {
             group.addTask {
                 for await _ in ticks(every: .milliseconds(250), startsNow: true, clock: self.clock) { await self.reassignReleasedVMs() }
             }
+            group.addTask { for await request in self.dueReplacements { await self.replaceQEMU(request) } }
             for await _ in changes { await failOver(in: &group) }
         }
     }

@@ -17,6 +17,8 @@ protocol ClusterNodes: Sendable {
     func fence(_ order: FenceOrder, through node: NodeName) async throws(APIError) -> String
     func hostUpdate(of node: NodeName) async throws(APIError) -> HostUpdate
     func perform(_ work: HostWork, on node: NodeName) async throws(APIError)
+    /// Returns when the VM runs in a new QEMU process.
+    func replaceQEMU(of vm: VMName, on node: NodeName) async throws(APIError)
 }
 
 extension ClusterNodes {

@@ -59,7 +59,7 @@ package struct HostCapabilities: Sendable {
 
 extension VMDefinition {
     /// That of an adapter, by its position.
-    package func tap(_ index: Int) -> TapDevice { TapDevice(machine: id, adapter: interfacePorts[index]) }
+    package func tap(_ index: Int) -> TapDevice { TapDevice(machine: id, adapter: interfacePorts[index]).inUse }
     /// By ``VMInterface/name``.
     package var taps: [String: String] { Dictionary(interfaces.enumerated().map { ($1.name, tap($0).name) }) { $1 } }
 }

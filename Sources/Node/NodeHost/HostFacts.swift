@@ -81,8 +81,14 @@ package enum HostFacts {
     /// Memory of a process that is in RAM, in bytes (proc(5): VmRSS); nil when it has ended.
     package static func residentBytes(of process: Int32) -> UInt64? {
         guard let text = try? String(contentsOfFile: "/proc/\(process)/status", encoding: .utf8) else { return nil }
-        let line = text.split(separator: "\n").first { $0.hasPrefix("VmRSS:") }
-        return line?.split(separator: " ").dropFirst().first.flatMap { UInt64($0) }.map { $0 * 1_024 }
+        func bytes(_ field: String) -> UInt64? {
+            let line = text.split(separator: "\n").first { $0.hasPrefix(field + ":") }
+            return line?.split(whereSeparator: \.isWhitespace).dropFirst().first.flatMap { UInt64($0) }.map { $0 * 1_024 }
+        }
+        guard let resident = bytes("VmRSS") else { return nil }
+        // A QEMU that has taken over a guest's memory maps only the pages that it has used since.
+        guard let shared = SharedMemory.allocatedBytes(in: process) else { return resident }
+        return resident - min(bytes("RssShmem") ?? 0, resident) + shared
     }
 
     /// Post-copy needs userfaultfd(2) to catch faults of the kernel too, which an unprivileged QEMU may use only when this is set

@@ -41,6 +41,7 @@ package struct HostPackages: HostOperations {
             if host.outlook == nil { (host.phase, host.problem) = (.failed, "Cannot parse \(folder)/outlook on \(node).") }
         }
         if host.phase == .due { host.dueQEMUVersion = text("plan").flatMap(Self.qemuVersion) }
+        if host.phase == .due, text("plan").map(Self.isQEMUOnly) == true { host.isQEMUOnly = true }
         if host.phase == .installed {
             let before = text("failed-services")?.split(separator: "\n").map(String.init) ?? []
             host.failedServices = try await failedServices().filter { !before.contains($0) }
@@ -87,6 +88,12 @@ package struct HostPackages: HostOperations {
     static func qemuVersion(inPlan plan: String) -> String? {
         guard let line = plan.split(separator: "\n").first(where: { $0.hasPrefix("Inst qemu-system-x86 ") }) else { return nil }
         return line.firstMatch(of: /\((?:[0-9]+:)?([0-9]+(?:\.[0-9]+)+)/).map { String($0.1) }
+    }
+
+    /// Whether the output of `apt-get -s` installs packages of QEMU, and changes nothing else.
+    static func isQEMUOnly(plan: String) -> Bool {
+        let changes = plan.split(separator: "\n").filter { $0.hasPrefix("Inst ") || $0.hasPrefix("Remv ") }
+        return !changes.isEmpty && changes.allSatisfy { $0.hasPrefix("Inst qemu-") }
     }
 
     /// The number of working paths of each shared disk, by its worldwide name.

@@ -51,8 +51,10 @@ extension LoadSample {
                     counts[.init(figure: .sentBytes, place: tap)] = bytes.received
                 }
                 for export in exports?[machine.definition.id] ?? [] { counts.merge(export.counts) { $1 } }
+                let shared = machine.definition.hasSharedMemory == true ? HostFacts.residentBytes(of: machine.processID) : nil
                 return Machine(
-                    definition: machine.definition, processID: machine.processID, residentBytes: process.residentBytes, counts: counts,
+                    definition: machine.definition, processID: machine.processID, residentBytes: shared ?? process.residentBytes,
+                    counts: counts,
                     guestMemoryBytes: machine.guestMemoryBytes)
             })
     }

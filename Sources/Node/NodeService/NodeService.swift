@@ -131,7 +131,8 @@ public struct NodeService: Service {
                     volumes: access),
                 failover: FailoverCoordinator(
                     environment: environment, context: context, machines: machines, storage: storage, volumes: access,
-                    followMigration: { [machines] in try await machines.followMigration($0) }),
+                    followMigration: { [machines] in try await machines.followMigration($0) },
+                    replaceQEMU: { [machines] (name) async throws(APIError) in try await machines.replaceQEMU(of: name) }),
                 notifier: Notifier(context: context, logger: logger), imports: try ImportService(machines: machines),
                 connections: ConnectionResetService(machines: machines),
                 setup: SetupService(environment: environment, context: context, membership: membership, volumes: volumes))

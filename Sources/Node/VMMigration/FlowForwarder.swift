@@ -10,6 +10,9 @@ import QEMU
 ///
 /// Like the memory, they are copied while the guest runs, so only the last changes remain for the pause.
 actor FlowForwarder {
+    /// Adds flows to the tables of the destination.
+    typealias Delivery = @Sendable ([FlowBatch]) async throws -> Void
+
     private static let changeInterval = Duration.milliseconds(200)
     /// The copies on the destination must be renewed before they expire.
     private static let refreshInterval = FlowTable.importAllowance / 2
@@ -18,7 +21,7 @@ actor FlowForwarder {
     /// Each array has its own sockets, so that reading all flows does not delay reading the changes.
     private let tables, changeTables: [FlowTable]
     private let migration: UUID
-    private let peer: any PeerOperations
+    private let send: Delivery
     private let logger: Logger
     /// The changes that the destination has not confirmed, the oldest first.
     private var changes: [FlowBatch] = []
@@ -32,10 +35,18 @@ actor FlowForwarder {
 
     /// Returns nil for a VM without a firewall.
     init?(_ definition: VMDefinition, filteredAdapters: [String], migration: UUID, peer: any PeerOperations, logger: Logger) {
+        self.init(definition, filteredAdapters: filteredAdapters, migration: migration, logger: logger) { batches in
+            var delivery = FrameDelivery(migration: migration, frames: [])
+            delivery.flows = batches
+            _ = try await peer.deliverFrames(delivery)
+        }
+    }
+
+    init?(_ definition: VMDefinition, filteredAdapters: [String], migration: UUID, logger: Logger, send: @escaping Delivery) {
         guard !filteredAdapters.isEmpty else { return nil }
         let isFiltered = { (adapter: VMInterface) in filteredAdapters.contains(adapter.name) }
         (tables, changeTables) = (definition.flowTables(where: isFiltered), definition.flowTables(where: isFiltered))
-        (self.migration, self.peer, self.logger) = (migration, peer, logger)
+        (self.migration, self.send, self.logger) = (migration, send, logger)
     }
 
     /// Whether the destination has all flows except ``changes``.
@@ -117,12 +128,6 @@ actor FlowForwarder {
             try await send(chunk)
             if !isFinished { changes.removeFirst(chunk.count) }
         }
-    }
-
-    private func send(_ batches: [FlowBatch]) async throws(APIError) {
-        var delivery = FrameDelivery(migration: migration, frames: [])
-        delivery.flows = batches
-        _ = try await peer.deliverFrames(delivery)
     }
 
     private static func chunks(of batches: [FlowBatch]) -> [[FlowBatch]] {

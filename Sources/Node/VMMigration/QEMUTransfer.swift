@@ -257,6 +257,7 @@ package enum MigrationSetup {
             .pauseBeforeSwitchover: true,
             .lateBlockActivate: true,
             .multifd: false,
+            .ignoreShared: false,
             .postcopyRAM: postCopy,
             .postcopyPreempt: postCopy,
             // An older source sends its bitmaps in the stream.

@@ -24,6 +24,7 @@ extension LocalMachine {
         // Earlier migrations leave settings behind that need a QEMU at the other end.
         let unwanted: [QMPMigrationCapability] = [
             .returnPath, .pauseBeforeSwitchover, .multifd, .postcopyRAM, .postcopyPreempt, .dirtyBitmaps, .xbzrle, .autoConverge,
+            .ignoreShared,
         ]
         try await monitor.execute(.migrateSetCapabilities(Dictionary(uniqueKeysWithValues: unwanted.map { ($0, false) })))
         try await monitor.execute(

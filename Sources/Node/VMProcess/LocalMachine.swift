@@ -101,6 +101,25 @@ package actor LocalMachine {
         return local
     }
 
+    /// Returns an object for the same QEMU in a renamed directory. It takes over the monitor connection.
+    package func moved(to folder: MachineFolder) async -> LocalMachine {
+        watcher?.cancel()
+        let moved = LocalMachine(
+            machine: machine, process: process.moved(to: folder), monitor: monitor, state: state, storageProbe: storageProbe, logger: logger
+        )
+        moved.noteFollowed(machine)
+        await moved.watch()
+        return moved
+    }
+
+    /// The version of the process, and whether it is still the installed one.
+    package nonisolated var qemuStatus: QEMUStatus {
+        let version = monitor.greeting.version
+        return QEMUStatus(
+            version: version.package.isEmpty ? "\(version)" : "\(version) (\(version.package))", isOutdated: process.isOutdated,
+            hasSharedMemory: process.hasSharedMemory)
+    }
+
     package nonisolated var machine: VirtualMachine { current.withLock { $0.machine } }
     /// Whether its devices are known to be those of this machine.
     package nonisolated func follows(_ machine: VirtualMachine) -> Bool { current.withLock { $0.isCertain && $0.machine == machine } }

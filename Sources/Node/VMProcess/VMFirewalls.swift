@@ -14,6 +14,8 @@ package actor VMFirewalls: NodeComponent {
     private struct Entry {
         var definition: VMDefinition
         var ruleSets: [RuleSetName: FirewallRuleSet]
+        /// The taps at the time of the load. They change when QEMU is replaced.
+        var taps: [TapDevice]
         /// The tables of the filtered adapters.
         var tables: [TapDevice: FirewallTable]
         /// The taps of removed adapters that can still have a table.
@@ -49,7 +51,11 @@ package actor VMFirewalls: NodeComponent {
             if newAdapters.isEmpty { return }
             throw error(.unreachable, "\(node) cannot load the firewall rules of \(definition.name) without the cluster configuration.")
         }
-        if newAdapters.isEmpty, let entry = entries[definition.id], entry.definition == definition, entry.ruleSets == sets { return }
+        if newAdapters.isEmpty, let entry = entries[definition.id], entry.definition == definition, entry.ruleSets == sets,
+            entry.taps == definition.tapDevices
+        {
+            return
+        }
         if let reason = await apply(definition, sets, newAdapters: newAdapters) {
             throw error(.failed, "\(node) cannot load the firewall rules of \(definition.name). \(reason)")
         }
@@ -61,7 +67,8 @@ package actor VMFirewalls: NodeComponent {
         defer { unlock(definition.id) }
         let entry = entries.removeValue(forKey: definition.id)
         environment.firewallFaults.set(nil, of: definition.id)
-        for tap in Set(definition.tapDevices).union(entry.map { $0.formerTaps.union($0.tables.keys) } ?? []) {
+        for tap in Set(definition.tapDevices.flatMap { [$0, $0.alternate] }).union(entry.map { $0.formerTaps.union($0.tables.keys) } ?? [])
+        {
             do { try await TapFirewall(tap: tap).apply(nil) } catch { warn("failed to remove the firewall of a VM", definition, error) }
         }
     }
@@ -137,18 +144,25 @@ package actor VMFirewalls: NodeComponent {
         _ definition: VMDefinition, _ sets: [RuleSetName: FirewallRuleSet], newAdapters: [String], isForced: Bool = false
     ) async -> String? {
         let old = entries[definition.id]
-        let tables = definition.firewallsByTap(with: sets).map { ($0.tap, FirewallTable($0.firewall, tap: $0.tap)) }
-        var entry = Entry(definition: definition, ruleSets: sets, tables: Dictionary(uniqueKeysWithValues: tables))
+        let tables = definition.firewallsByTap(with: sets).flatMap { tap, firewall in
+            tap.existing.map { ($0, FirewallTable(firewall, tap: $0)) }
+        }
+        var entry = Entry(
+            definition: definition, ruleSets: sets, taps: definition.tapDevices, tables: Dictionary(uniqueKeysWithValues: tables))
         var (failure, newAdapterFailure): (String?, String?)
-        for (adapter, tap) in zip(definition.interfaces, definition.tapDevices) {
-            let (table, isNew) = (entry.tables[tap], newAdapters.contains(adapter.name))
+        // Of an adapter with two taps, only the spare one is new.
+        let newTaps = definition.interfaces.indices.filter { newAdapters.contains(definition.interfaces[$0].name) }.map(definition.tap)
+            .map { $0.existing.count > 1 ? $0.alternate : $0 }
+        for tap in entry.taps {
+            let (table, isNew) = (entry.tables[tap], newTaps.contains(tap))
             if let old, !isNew, !isForced, old.failure == nil, old.tables[tap] == table { continue }
             do { try await TapFirewall(tap: tap).apply(table, isNew: isNew) } catch {
                 warn("failed to load the firewall of a VM", definition, error)
                 if isNew { newAdapterFailure = "\(error)" } else { failure = "\(error)" }
             }
         }
-        for tap in (old.map { $0.formerTaps.union($0.tables.keys) } ?? []).subtracting(definition.tapDevices) {
+        // An earlier service can have left the table of a spare tap.
+        for tap in (old.map { $0.formerTaps.union($0.tables.keys) } ?? Set(entry.taps.map(\.alternate))).subtracting(entry.taps) {
             // A guest that has not released an adapter yet must keep its firewall.
             guard !TapFirewall(tap: tap).hasTap else {
                 entry.formerTaps.insert(tap)
@@ -194,7 +208,7 @@ package actor VMFirewalls: NodeComponent {
 }
 
 extension VMDefinition {
-    fileprivate var tapDevices: [TapDevice] { interfaces.indices.map(tap) }
+    fileprivate var tapDevices: [TapDevice] { interfaces.indices.flatMap { tap($0).existing } }
 
     fileprivate func firewallsByTap(with sets: [RuleSetName: FirewallRuleSet]) -> [(tap: TapDevice, firewall: AdapterFirewall)] {
         firewalls(with: sets).compactMap { firewall in interfaces.firstIndex { $0.name == firewall.adapter }.map { (tap($0), firewall) } }

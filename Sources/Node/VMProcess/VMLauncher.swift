@@ -36,6 +36,8 @@ package struct Launch: Sendable {
     package var loadsMemory: Bool
     /// The relay that receives the memory of a migration.
     package var relay: ReceivingRelay?
+    /// The running process that the new one is to replace. The new one gets its user, the spare taps, and its memory if both share it.
+    package var predecessor: MachineProcess?
 
     package init(
         machine: VirtualMachine, folder: MachineFolder, layout: HardwareLayout, generationID: UUID?, acceleration: Acceleration,
@@ -70,10 +72,11 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
 
     package func start(_ launch: Launch, origins: @Sendable (MachineUser) async throws -> [String: String]) async throws -> MachineProcess {
         let (machine, definition, folder) = (launch.machine, launch.machine.definition, launch.folder)
-        let user = try await host.users.claim(folder, for: definition.id)
+        let user = if let old = launch.predecessor { old.user } else { try await host.users.claim(folder, for: definition.id) }
+        let taps = definition.interfaces.indices.map { launch.predecessor == nil ? definition.tap($0) : definition.tap($0).alternate }
         let attachments = try await openDisks(machine, user)
         for index in definition.interfaces.indices {
-            try await networks.makeTap(index, of: definition, for: user, isPlugged: !launch.isIncoming)
+            try await networks.makeTap(index, of: definition, for: user, isPlugged: !launch.isIncoming, tap: taps[index])
         }
         async let filters: Void = filterSenders(of: machine, hasNewTaps: true)
         // A restarted service can resume a QEMU that it finds, but not one that has yet to receive its guest.
@@ -82,22 +85,31 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
             try await loadFirewall(of: machine, newAdapters: definition.interfaces.map(\.name))
             var settings = MachineHostSettings(
                 acceleration: launch.acceleration, folder: folder, attachments: attachments.disks,
-                firmwareVariables: attachments.firmwareVariables, taps: definition.taps, seed: await seed(of: definition)?.image,
+                firmwareVariables: attachments.firmwareVariables,
+                taps: Dictionary(zip(definition.interfaces.map(\.name), taps.map(\.name))) { $1 }, seed: await seed(of: definition)?.image,
                 kernelNetworkFeatures: host.kernelNetworkFeatures, isIncoming: launch.isIncoming)
             settings.vhostNet = host.hypervisor.vhostNet
             settings.loadsMemory = launch.loadsMemory
             settings.generationID = launch.generationID
+            let memory = try sharedMemory(for: launch, user)
+            settings.hasSharedMemory = memory != nil
             settings.origins = try await origins(user)
             var commandLine = try QEMUCommandLine(definition, layout: launch.layout, on: settings)
             try await commandLine.lendKernel(of: host.machineUser, to: user, in: folder)
-            let process = try await MachineProcess.start(commandLine, folder: folder, user: user, relay: launch.relay)
+            let process = try await MachineProcess.start(commandLine, folder: folder, user: user, relay: launch.relay, memory: memory)
             await filters
             return process
         } catch {
             await filters
-            await removeAdapters(of: machine)
+            if launch.predecessor == nil { await removeAdapters(of: machine) }
             throw error
         }
+    }
+
+    private func sharedMemory(for launch: Launch, _ user: MachineUser) throws -> SharedMemory? {
+        guard launch.machine.definition.hasSharedMemory == true else { return nil }
+        if let old = launch.predecessor, old.hasSharedMemory { return try SharedMemory(of: old) }
+        return try SharedMemory(mebibytes: launch.machine.definition.bootMemoryMiB, for: user)
     }
 
     /// A test copy gets the seed of its original. With another instance ID, cloud-init would set the guest up again.

@@ -17,6 +17,7 @@ extension MachineService {
         .onOwner(withStatus: Endpoints.discardSavedState, needsQuorumTo: "discard a saved state") { _, vm, _ in
             try await SavedState.discard(vm)
         },
+        .onOwner(Endpoints.replaceQEMU, needsQuorumTo: "replace QEMU") { _, vm, _ in try await ProcessReplacement.run(vm) },
         .onOwner(withStatus: Endpoints.convertDisks, needsQuorumTo: "convert disks") { _, vm, call in
             try await DiskConversion.convert(vm, call.body)
         },

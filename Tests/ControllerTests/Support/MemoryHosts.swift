@@ -38,6 +38,10 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
         /// The version of QEMU that an update installs.
         var dueQEMUVersion: String?
         var withEnlargedQueues: Set<VMName> = []
+        var hostPhase = HostUpdate.Phase.due
+        var isQEMUOnly = false
+        var withOutdatedQEMU: Set<VMName> = []
+        var irreplaceable: Set<VMName> = []
     }
 
     private let log: MemoryLog
@@ -67,6 +71,7 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
             .map { vm in
                 var status = VMStatus(machine: vm.machine, state: .running, owner: node, epoch: vm.epoch, processID: 100, note: nil)
                 status.hasEnlargedQueues = faults.withEnlargedQueues.contains(vm.name) ? true : nil
+                status.qemu = QEMUStatus(version: "7", isOutdated: faults.withOutdatedQEMU.contains(vm.name), hasSharedMemory: false)
                 return status
             }
     }
@@ -107,12 +112,17 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
     }
 
     func hostUpdate(of node: NodeName) async -> HostUpdate {
-        var host = HostUpdate(update: await log.state.update?.id, phase: .due)
+        var host = HostUpdate(update: await log.state.update?.id, phase: faults.hostPhase)
+        host.isQEMUOnly = faults.isQEMUOnly ? true : nil
         host.dueQEMUVersion = faults.dueQEMUVersion
         return host
     }
 
     func perform(_ work: HostWork, on node: NodeName) throws(APIError) { throw APIError(.refused, "These hosts have no packages.") }
+    func replaceQEMU(of vm: VMName, on node: NodeName) throws(APIError) {
+        if faults.irreplaceable.contains(vm) { throw APIError(.refused, "The node lacks memory.") }
+        faults.withOutdatedQEMU.remove(vm)
+    }
 
     // MARK: Devices
 
@@ -166,4 +176,5 @@ extension FailoverOnlyNodes {
     func startMigration(_ order: MigrationOrder, on node: NodeName) throws(APIError) { throw unsupported }
     func hostUpdate(of node: NodeName) throws(APIError) -> HostUpdate { throw unsupported }
     func perform(_ work: HostWork, on node: NodeName) throws(APIError) { throw unsupported }
+    func replaceQEMU(of vm: VMName, on node: NodeName) throws(APIError) { throw unsupported }
 }

@@ -99,7 +99,7 @@ extension MembershipService {
         if let release = request.release, release.wholeMatch(of: /[a-z]{2,32}/) == nil {
             throw error(.refused, "\"\(release)\" is not a Debian release. Use a code name such as trixie.")
         }
-        guard state.nodes.count > 1 else {
+        guard state.nodes.count > 1 || request.release == nil else {
             throw error(.refused, "\(node) is the only node, so its VMs cannot be migrated. Update the host with apt, then reboot it.")
         }
         var chosen: Set<NodeID> = []

@@ -141,7 +141,8 @@ package actor HostNetworks {
         guard !next.wishes.isolated.isEmpty || look?.wishes.isolated.isEmpty != true else { return }
         let table = "bridge apus-isolation"
         let rules = next.wishes.isolated.sorted { $0.key < $1.key }.map { _, adapters in
-            let taps = Set(adapters.map { "\"\(TapDevice(machine: $0.machine, adapter: $0.port).name)\"" }).sorted()
+            let devices = adapters.map { TapDevice(machine: $0.machine, adapter: $0.port) }.flatMap { [$0, $0.alternate] }
+            let taps = Set(devices.map { "\"\($0.name)\"" }).sorted()
             let macs = Set(adapters.map(\.mac.description)).sorted()
             return "oifname { \(taps.joined(separator: ", ")) } ether saddr { \(macs.joined(separator: ", ")) } drop\n"
         }
@@ -238,21 +239,25 @@ package actor HostNetworks {
     /// Makes the tap of an adapter.
     ///
     /// - Parameter isPlugged: As of ``TapDevice/create(bridge:mac:user:isPlugged:)``.
-    package func makeTap(_ index: Int, of definition: VMDefinition, for user: MachineUser, isPlugged: Bool) async throws {
-        let (adapter, tap) = (definition.interfaces[index], definition.tap(index))
+    /// - Parameter tap: The tap to create, if it is not the one in use.
+    package func makeTap(
+        _ index: Int, of definition: VMDefinition, for user: MachineUser, isPlugged: Bool, tap: TapDevice? = nil
+    ) async throws {
+        let (adapter, tap) = (definition.interfaces[index], tap ?? definition.tap(index))
         taps[tap.name] = nil
         let way = try await way(for: adapter, of: definition.name, await adapter.network == nil ? nil : current())
         try await tap.create(
             bridge: way.bridge, mac: adapter.mac, user: user, isPlugged: isPlugged && adapter.network == nil,
             isMultiqueue: adapter.queues ?? 1 > 1)
-        if isPlugged, adapter.network != nil { try await plug(index, of: definition) }
+        if isPlugged, adapter.network != nil { try await plug(index, of: definition, tap: tap) }
     }
 
     /// Plugs it in, or into what it is to be in by now. Safe to repeat, and cheap for one that is in its network.
     ///
     /// - Parameter isUrgent: Its guest stands still, so the host is taken for what it was at the last look.
-    package func plug(_ index: Int, of definition: VMDefinition, isUrgent: Bool = false) async throws {
-        let (adapter, tap) = (definition.interfaces[index], definition.tap(index))
+    /// - Parameter tap: The tap to plug in, if it is not the one in use.
+    package func plug(_ index: Int, of definition: VMDefinition, isUrgent: Bool = false, tap: TapDevice? = nil) async throws {
+        let (adapter, tap) = (definition.interfaces[index], tap ?? definition.tap(index))
         guard let network = adapter.network else {
             // What it had as a port of a network goes only when it leaves that bridge.
             if taps.removeValue(forKey: tap.name) != nil { try await IPRoute.run([["ip", "link", "set", "dev", tap.name, "nomaster"]]) }

@@ -8,7 +8,7 @@ import QEMU
 import VMProcess
 
 /// The interface of ``VMController``, which documents each member. The roster hands out only this, so the controller's state is private.
-protocol ManagedVM: MigrationHandle, SiteHandle {
+protocol ManagedVM: MigrationHandle, ReplacementHandle, SiteHandle {
     // MARK: Requests
 
     func stop(force: Bool) async throws(APIError)
@@ -30,7 +30,6 @@ protocol ManagedVM: MigrationHandle, SiteHandle {
 
     // MARK: Quorum and fencing
 
-    var isHeldForQuorum: Bool { get }
     var runningGuest: VMDefinition? { get async }
     var mayBeExecuting: Bool { get async }
     var ownSessions: [DiskID] { get }

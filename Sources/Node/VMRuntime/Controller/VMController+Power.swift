@@ -5,6 +5,7 @@ import Executors
 import Logging
 import MachineRules
 import NodeContext
+import QEMU
 import VMProcess
 
 /// The controller's part in restarts and saved states.
@@ -68,7 +69,7 @@ extension VMController {
         guard await local.state != .running else { return }
         let condition: QEMUCondition
         do { condition = try await local.condition() } catch { throw translate(error, while: "Querying the QEMU process of \(name)") }
-        if await logEntry?.savedState != nil || [.sending, .switchingOver, .sent].contains(condition) {
+        if await logEntry?.savedState != nil || [.sending, .switchingOver, .sent].contains(condition) || folder.spare.exists {
             throw error(.refused, "\(name) is recovering from an interrupted memory transfer. Try again in a moment.")
         }
     }

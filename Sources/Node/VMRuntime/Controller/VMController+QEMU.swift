@@ -93,7 +93,7 @@ extension VMController {
         }
     }
 
-    private var storageProbe: StorageProbe { StorageProbe { [storage, probe = tools.probeVolume] in try await probe(storage, $0) } }
+    var storageProbe: StorageProbe { StorageProbe { [storage, probe = tools.probeVolume] in try await probe(storage, $0) } }
 
     /// Connects to a QEMU process that an earlier node service started.
     ///
@@ -158,6 +158,7 @@ extension VMController {
     }
 
     private func clearAwayHost(of machine: VirtualMachine) async {
+        await ProcessReplacement.cleanUp(self)
         await tools.launcher.cleanUp(after: machine, in: folder)
         await LiveRestore.endShowing(self)
         copies.restoring = Restoring()

@@ -32,6 +32,7 @@ extension VMController {
     }
 
     private func reconcileLocked() async {
+        await ProcessReplacement.recover(self)
         await adopt()
         if await forgetIfHandedOver() { return }
         await followDesiredState()

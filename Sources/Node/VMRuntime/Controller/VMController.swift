@@ -135,6 +135,7 @@ actor VMController: ManagedVM {
             status.guest = guest
             status.guestRequests = guestRequests
             status.hasEnlargedQueues = hasEnlargedQueues ? true : nil
+            status.qemu = local?.qemuStatus
             status.generationID = local?.process.generationID
             return status
         }

@@ -36,6 +36,8 @@ struct UpdateCluster: RemoteCommand {
             kernel requires it, and migrates the VMs back. The update stops at the first host that does not return healthy. Hosts with \
             nothing to install are skipped.
 
+            If only QEMU changes, the VMs stay on their hosts, and Apus replaces their QEMU processes. That also works on a single server.
+
             Packages come from each host's apt sources, or from a directory that has the same path on every host. Downgrades are rejected.
 
             With --release, the hosts are upgraded to the next Debian release. Before Apus drains a host, it checks that there is enough \

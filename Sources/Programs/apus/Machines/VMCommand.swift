@@ -18,7 +18,7 @@ struct VMCommand: AsyncParsableCommand {
             """,
         subcommands: [
             List.self, Show.self, CreateMachine.self, ImportMachine.self, Start.self, Stop.self, MachineConsole.self, MachineScreen.self,
-            RestartMachine.self, ResetMachine.self, PauseMachine.self, ResumeMachine.self, SaveMachine.self,
+            RestartMachine.self, ResetMachine.self, PauseMachine.self, ResumeMachine.self, SaveMachine.self, ReplaceQEMU.self,
             SetMachine.self, EditMachine.self, SwitchToVirtio.self,
             RenameMachine.self, CloneMachine.self, DeployTemplate.self, BackUpMachine.self, MoveDisks.self, ConvertDisks.self,
             EncryptVM.self, DecryptVM.self, DeleteDisk.self, CancelRemoval.self,
@@ -80,7 +80,8 @@ struct VMCommand: AsyncParsableCommand {
                     Units.mebibytes(definition.memoryMiB), String(definition.vcpus),
                     Units.bytes(definition.disks.reduce(0) { $0.addingReportingOverflow($1.byteCount).partialValue }), tags(of: definition),
                     status.guest?.addresses(of: definition).first?.addressText,
-                    status.note ?? status.pendingRequestSummary ?? status.replication.map(ReplicaText.role))
+                    status.note ?? status.pendingRequestSummary ?? status.replication.map(ReplicaText.role)
+                        ?? (status.qemu?.isOutdated == true ? "QEMU is outdated." : nil))
             }
             return table.text(none: "There are no VMs. Create one with: apus vm create FILE")
         }
@@ -132,6 +133,11 @@ struct VMCommand: AsyncParsableCommand {
                 ("Ownership", status.epoch == 1 ? "changed once" : "changed \(status.epoch) times"),
                 ("UUID", definition.id.uuidString.lowercased()),
                 ("Generation ID", status.generationID?.uuidString.lowercased()),
+                (
+                    "QEMU",
+                    status.qemu.map { $0.version + ($0.isOutdated ? ", outdated; run: apus vm replace-qemu \(definition.name)" : "") }
+                ),
+                ("Shared memory", status.sharedMemoryText),
                 ("Virtio queues", status.hasEnlargedQueues == true ? "enlarged; QEMU 11.1 or later requires a stop and a start" : nil),
                 ("Memory", Units.mebibytes(definition.memoryMiB)),
                 (

@@ -13,6 +13,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     case liveQueues = "live-2-queues"
     case liveAdapters = "live-adapters"
     case devicePause = "pause-with-devices"
+    case replaceQEMU = "replace-qemu"
     case guestLoad = "guest-load"
     case firewall
     case connectionRecording = "connection-recording"
@@ -91,7 +92,7 @@ enum Benchmark: String, CaseIterable, Sendable {
         switch self {
         case .control, .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .liveAdapters, .devicePause, .guestLoad, .quick, .drain,
             .serviceMemory, .diskPath, .firewall, .connectionRecording,
-            .thinDisk, .backup, .warmImport:
+            .thinDisk, .backup, .warmImport, .replaceQEMU:
             .machines
         case .memoryStream: .stream
         case .commit, .commitMany: .commit
@@ -245,6 +246,7 @@ struct Bench: Sendable {
         case .guestLoad, .cephDisk, .localDisk, .localDirectory, .encryptedDisk: try await guestLoad(benchmark)
         case .firewall: try await firewallLoad(benchmark)
         case .connectionRecording: try await connectionRecording(benchmark)
+        case .replaceQEMU: try await replacementPause(benchmark)
         case .quick: try await quickMigration(benchmark)
         case .drain: try await drain(benchmark)
         case .serviceMemory: try await serviceMemory(benchmark)

@@ -50,6 +50,7 @@ struct ApusSide: Side {
     func boot(_ shape: GuestShape) async throws {
         let client = try client("n1")
         var definition = try definition(GuestShape.name, shape)
+        if shape.hasSharedMemory { definition.hasSharedMemory = true }
         if shape.isEncrypted {
             let key = AddEncryptionKeyRequest(key: Secret(GuestShape.diskKey), isCurrent: true)
             _ = try await client.call(Endpoints.addEncryptionKey, body: key)

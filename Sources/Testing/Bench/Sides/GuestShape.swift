@@ -13,6 +13,8 @@ struct GuestShape: Sendable {
     var servesLoad = false
     /// Whether Apus encrypts the disk. For libvirt, use ``VirshSide/withLUKSDisk()``.
     var isEncrypted = false
+    /// Whether Apus can hand the memory over to a new QEMU process.
+    var hasSharedMemory = false
     /// The downtime that both tools may cause. The default is QEMU's and Apus's.
     var maxDowntimeMilliseconds = 300
     /// Kernel options that make the guest write to its disks.
