@@ -107,3 +107,10 @@ YAML
   eventually 60 "g$1 is made" run "$2" "apus vm create /srv/share/g$1.yaml"
   eventually 120 "g$1 starts" run "$2" "apus vm start g$1"
 }
+
+# heard HOST GUEST - the guests that answer it now.
+heard() {
+  local log=/run/apus/machines/g$2/serial.log
+  run "$1" "size=\$(stat -c %s $log); sleep 4; tail -c +\$((size + 1)) $log" | { grep -o 'PEER [0-9] ' || :; } | cut -c 6 | sort -u | paste -sd ' '
+}
+hears() { [ "$(heard "$1" "$2")" = "$3" ]; }

@@ -5,12 +5,6 @@
 # Takes packages as test.sh does, and about 15 minutes. Leaves the hosts with KEEP=1. Needs root.
 . "$(dirname "$(realpath "$0")")/common.sh"
 
-# heard HOST GUEST - the guests that answer it now.
-heard() {
-  local log=/run/apus/machines/g$2/serial.log
-  run "$1" "size=\$(stat -c %s $log); sleep 4; tail -c +\$((size + 1)) $log" | { grep -o 'PEER [0-9] ' || :; } | cut -c 6 | sort -u | paste -sd ' '
-}
-hears() { [ "$(heard "$1" "$2")" = "$3" ]; }
 # switch RULE - what the switch of the machines' network does with frames of n2; nothing for all to pass.
 switch() {
   printf 'table netdev lab\ndelete table netdev lab\ntable netdev lab { chain n2 { type filter hook ingress device "%s" priority 0; %s; }; }\n' \

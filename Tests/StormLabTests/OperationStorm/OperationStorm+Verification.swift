@@ -90,6 +90,7 @@ extension OperationStorm {
             let exists = library.contains { $0.name.rawValue == name }
             if !presence.allows(exists: exists) { found.append("\(name) \(exists ? "exists" : "is missing")") }
         }
+        if found.isEmpty { found = try await firewallDifferences() }
         return found.isEmpty ? try await leaks(library: library) : found.sorted()
     }
 

@@ -99,6 +99,7 @@ final class OperationStorm {
         try await sites.dr.apus("site set hq --volume csv1=csv1 --volume csv2=csv1")
         for label in Self.volumes { volumeIDs[label] = try await volume(label)?.id }
         try await createKeys()
+        try await createRuleSets()
         try await connectSourceHost()
         let bmcs = settings.storage == .nfs ? try await startBMCs() : []
         defer { for bmc in bmcs { bmc.terminate() } }
@@ -231,7 +232,7 @@ final class OperationStorm {
 
     /// Writes a definition file and returns its path.
     ///
-    /// - Parameter emulatedBus: Adds a disk on this bus and an emulated adapter. The guest has no drivers for them.
+    /// - Parameter emulatedBus: Adds a disk on this bus, and selects an emulated adapter. The guest has no drivers for them.
     func definition(of name: String, isThin: Bool, emulatedBus: DiskBus? = nil) throws -> String {
         var text = """
             name: \(name)
@@ -245,8 +246,9 @@ final class OperationStorm {
             """
         if let emulatedBus {
             text += "\n  - { name: extra, size: 8 MiB, thin: \(isThin), bus: \(emulatedBus.rawValue) }"
-            text += "\nnetworks: [{ name: lan, bridge: br0, model: \(emulatedBus == .sata ? "e1000e" : "vmxnet3") }]"
         }
+        text += "\nnetworks: [{ name: lan, bridge: br0, model: \(emulatedBus.map { $0 == .sata ? "e1000e" : "vmxnet3" } ?? "virtio") }]"
+        if isThin { text += "\ntags: [filtered]" }
         let path = "\(directory)/\(name).yaml"
         try Data(text.utf8).write(to: URL(filePath: path))
         return path

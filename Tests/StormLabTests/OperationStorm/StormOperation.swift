@@ -24,7 +24,7 @@ struct StormOperation {
         (self.name, self.isLong, self.isApplicable, self.run) = (name, isLong, isApplicable, run)
     }
 
-    static let onVMs = power + disks + encryption + snapshots + copies + maintenance + onBackends + onCeph
+    static let onVMs = power + disks + encryption + firewall + snapshots + copies + maintenance + onBackends + onCeph
     static let all = onVMs + onImages
 
     static let onImages: [Self] = [
