@@ -19,6 +19,9 @@ struct OpenTofuTests {
     @Test("a VM with any field can be imported without a change", .timeLimit(.minutes(15)))
     func fields() async throws { try await ShellLab.with { try await $0.testOpenTofu("fields") } }
 
+    @Test("a rule set is created before the VM that names it", .timeLimit(.minutes(15)))
+    func firewall() async throws { try await ShellLab.with { try await $0.testOpenTofu("firewall") } }
+
     @Test("one configuration manages 100 VMs", .timeLimit(.minutes(15)))
     func scale() async throws { try await ShellLab.with { try await $0.testOpenTofu("scale") } }
 }
