@@ -11,8 +11,8 @@ const typedRules = text => text.split('\n').map(line => line.trim()).filter(Bool
 /** @param {string} text @param {number} maximum */
 const isNumberUpTo = (text, maximum) => /^\d+$/.test(text.trim()) && Number(text) <= maximum
 
-/** @param {Partial<FirewallRuleSet>} [ruleSet] @returns {RuleSetForm} */
-export const ruleSetFormOf = ({ name = '', description = '', priority = 100, tags = [], rules = [] } = {}) =>
+/** @param {Partial<FirewallRuleSet>} ruleSet @returns {RuleSetForm} */
+export const ruleSetFormOf = ({ name = '', description = '', priority = 100, tags = [], rules = [] }) =>
   ({ name, description, priority: String(priority), tags: tags.join(', '), rules: rules.join('\n') })
 
 /** @param {RuleSetForm} form @returns {FirewallRuleSet} */

@@ -11,11 +11,18 @@ interface AccessTokenReply {
 interface Acknowledgment {
   acknowledgedAt: number  // When the warning was acknowledged, in milliseconds since 1970.
   id: string  // The ID of the warning.
-  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica'  // What the warning affects.
+  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica' | 'firewall'  // What the warning affects.
   message: string  // The text of the warning.
   node?: string  // The node that the warning is about.
   reason: string  // Why the user accepts the warning.
   user: string  // The user who acknowledged the warning.
+}
+
+interface AdapterFirewallStatus {
+  adapter: string  // Name of the adapter.
+  counters: { bytes?: number, entry: FirewallEntry, packets?: number }[]  // Rules in the order of evaluation.
+  flows?: number  // Number of tracked connections. Absent if the rules are not loaded.
+  overflowDrops?: number  // Number of packets that were dropped because the connection table was full.
 }
 
 type AdapterModel = 'virtio' | 'e1000e' | 'vmxnet3' | 'e1000'
@@ -23,7 +30,7 @@ type AdapterModel = 'virtio' | 'e1000e' | 'vmxnet3' | 'e1000'
 interface ApplyReport {
   notices: string[]  // Follow-up work for the user, such as pending restarts.
   remoteVMs?: Record<string, string>  // Site of each VM that was skipped because another site owns it, by VM name.
-  steps: ({ action: 'create' | 'update' | 'start' | 'stop' | 'restart' | 'delete', after?: string, before?: string, changes: string[], error?: string, kind: 'vm' | 'network' | 'backup-plan', name: string, outcome: 'planned' | 'done' | 'failed' | 'skipped', source?: string, summary: string })[]  // The steps in the order of execution. Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step fails.
+  steps: ({ action: 'create' | 'update' | 'start' | 'stop' | 'restart' | 'delete', after?: string, before?: string, changes: string[], error?: string, kind: 'vm' | 'network' | 'backup-plan' | 'rule-set', name: string, outcome: 'planned' | 'done' | 'failed' | 'skipped', source?: string, summary: string })[]  // The steps in the order of execution. Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step fails.
 }
 
 interface AuditReport {
@@ -336,6 +343,7 @@ type FencingLevel = 'reservations' | 'agent' | 'watchdog'
 interface FencingNode {
   agent?: string  // Absent if the node has no fence device.
   hasPassword: boolean  // Whether a password is set. The password is never returned.
+  isWatchdogPrecise?: boolean  // True if the watchdog is precise, so that a fence waits for one timeout instead of two.
   name: string
   options: Record<string, string>
   revision?: string  // The revision of the fence device.
@@ -363,6 +371,31 @@ interface FileUpload {
   id: string
   path: string  // Path to pass to POST /v1/images on the same node when the upload is complete. The file is removed when it becomes an image.
   receivedByteCount: number  // Number of bytes received, counted from the start of the file.
+}
+
+interface FirewallEntry {
+  origin: 'builtIn' | 'ruleSet' | 'adapter' | 'policy'  // Where the rule is defined.
+  position: number  // Position in its list, starting at 1. It is 0 for a policy, and for the rules that replace a missing rule set.
+  rule: string  // The rule.
+  ruleSet?: string  // Name of the rule set, if that is the origin.
+}
+
+interface FirewallRuleSet {
+  description?: string  // Purpose of the rule set, in one line.
+  name: string  // Name of the rule set.
+  priority?: number  // Order among the rule sets of an adapter, 0 to 1000. The lowest number is evaluated first. The default is 100.
+  rules?: string[]  // Rules in the order of evaluation. The first match wins.
+  tags?: string[]  // The set applies to each VM that has one of these tags.
+}
+
+interface FirewallTrace {
+  adapter: string  // Name of the network adapter.
+  entry?: FirewallEntry  // First matching rule. Absent if the adapter is not filtered.
+}
+
+interface FirewallTraceRequest {
+  adapter?: string  // Name of the network adapter. Optional if the VM has only one.
+  packet: { destination: string, direction: 'in' | 'out', icmpType?: number, ipProtocol: number, port?: number, source: string, sourcePort?: number }  // First packet of the connection.
 }
 
 type Firmware = { bios: {} } | { uefi: {} } | { kernel: { commandLine: string, initrd?: string, path: string } }
@@ -632,7 +665,7 @@ interface NodeFacts {
   bridgeFaults?: Record<string, { kind: 'down' | 'detached' | 'blocked' | 'no-uplink', uplink?: string }>  // Bridges that are down or have no forwarding uplink, by name. A routed or host-only bridge has no uplink. Absent from older versions.
   bridges: string[]
   certificateWarning?: string  // The warning about a console certificate that expires soon. Absent for none.
-  condition?: { facilityFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, fenceDevices: Record<string, boolean>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], missingFiles?: string[], repositoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, shareFaults?: Record<string, string>, storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string, osdFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }, writeFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' } })[] }  // The state of its storage, links and fencing. Absent outside a cluster and from an older version.
+  condition?: { facilityFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, fenceDevices: Record<string, boolean>, firewallFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], missingFiles?: string[], repositoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, shareFaults?: Record<string, string>, storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string, osdFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }, writeFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' } })[] }  // The state of its storage, links and fencing. Absent outside a cluster and from an older version.
   cpuAddressBits?: number  // Width of the host's physical addresses.
   cpuFeatures?: string[]  // CPU features that are available to guests on this node, by their QEMU names. Absent from older versions.
   cpuModels: string[]  // CPU models that the node's QEMU can run with this accelerator.
@@ -718,7 +751,7 @@ interface ProtectionProblem {
   canAcknowledge?: boolean  // Whether an administrator can acknowledge the problem. True only if it and all of its effects are warnings.
   causedBy?: string  // The ID of the problem that causes this one. Absent if this problem is a cause.
   id?: string  // Identifies the problem until its text or its effects change. Absent for an effect of another problem.
-  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica'
+  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica' | 'firewall'
   machines: string[]  // The affected VMs.
   message: string
   node?: string  // The node that the problem is about.
@@ -867,6 +900,12 @@ interface RepositoryStatus {
   plans: string[]  // The plans that write to it.
   s3?: { bucketLookup?: 'auto' | 'dns' | 'path', proxy?: string, region?: string }  // The connection settings of an S3 repository. Absent for the defaults.
   warnings: string[]  // Problems of the location, such as a node that does not see it.
+}
+
+interface RuleSetStatus {
+  revision: string  // Revision of the rule set, for the header Apus-Revision.
+  ruleSet: FirewallRuleSet  // The rule set.
+  vms: string[]  // VMs that the set filters, by a tag or by its name. Sorted by name.
 }
 
 interface SetBackupPlanRequest {
@@ -1061,6 +1100,7 @@ interface VMDefinition {
   name: string  // Name of the VM: lowercase letters, digits and hyphens.
   onCrash: 'restart' | 'stop'  // Action when the guest hangs, QEMU exits unexpectedly or the node fails.
   pciLayout?: 'bridge' | 'root-ports'  // PCI layout of a Q35 VM. bridge shortens the pause of a migration. A change can rename the guest's network interfaces. Default: bridge for a new VM; an existing VM keeps its layout, which is root-ports if it has no value.
+  resetsConnections?: boolean  // Whether the guest's TCP connections are reset after a failover, so that clients do not hang. Default: true.
   secureBoot?: boolean  // Whether UEFI enforces Secure Boot. Have the BitLocker recovery key ready before a change. Default: true for Windows with UEFI, otherwise false.
   secureBootKeys?: '2023'  // Keys that Secure Boot trusts in addition to Microsoft's 2011 keys. Have the BitLocker recovery key ready before a change. Default: 2023 for a new VM; an existing VM keeps its keys.
   tags?: string[]  // Tags for finding VMs. Not case-sensitive.
@@ -1079,17 +1119,26 @@ interface VMDisk {
   port?: number  // Device slot, if it differs from the position in the list.
 }
 
+interface VMFirewallStatus {
+  adapters: AdapterFirewallStatus[]  // Filtered adapters. Other adapters are omitted.
+  problem?: string  // Why the configured rules are not in effect. Absent if there is no problem.
+}
+
 interface VMInterface {
   addresses?: string[]  // The only IP addresses and networks that the guest can send from.
   bitsPerSecondLimit?: number  // Maximum rate in each direction, in whole Mbit/s, such as 100Mbit/s. Default: none.
   bridge: string  // Host bridge that the adapter is connected to. It must exist on every node. Empty if the adapter has a network.
   hasMACFilter?: boolean  // Whether the guest can send only from the MAC addresses of the VM. Default: false.
+  inboundPolicy?: 'accept' | 'drop'  // Action for inbound connections that match no firewall rule. A filtered adapter drops them by default.
   mac: string  // Unicast MAC address.
   model?: AdapterModel  // Model of the adapter. Default: virtio.
   name: string  // Name of the adapter.
   network?: string  // Cluster network that the adapter is connected to.
+  outboundPolicy?: 'accept' | 'drop'  // Action for outbound connections that match no firewall rule. They are accepted by default.
   port?: number  // Device slot, if it differs from the position in the list.
   queues?: number  // Queue pairs (multiqueue), 1 to 16. Default: 1.
+  ruleSets?: string[]  // Firewall rule sets that apply in addition to those that select the VM by a tag.
+  rules?: string[]  // Firewall rules that follow those of the rule sets, such as `in accept tcp port 22`. Any firewall setting enables filtering.
   vlans?: string[]  // Tagged VLANs that the guest receives in addition to the network (trunk).
 }
 

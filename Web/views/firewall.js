@@ -32,7 +32,7 @@ export function Firewall({ name }) {
     ruleSets?.length === 0 && h('p', 'No rule sets are defined. The rules of a single VM are on its Firewall tab.'),
     Boolean(ruleSets?.length) && h('table.stacked',
       heads({ 'Rule set': '', Priority: '', Rules: '', Tags: '', VMs: '' }),
-      h('tbody', ruleSets?.map(({ ruleSet: { name, description, priority, rules, tags }, vms }) => h('tr', { key: name },
+      h('tbody', ruleSets?.map(({ ruleSet: { name, description, priority, rules = [], tags = [] }, vms }) => h('tr', { key: name },
         h('th', { scope: 'row' },
           h('label',
             h('input', { type: 'radio', name: 'rule-set', checked: name === selected?.ruleSet.name, onChange: () => replace(pageOf('firewall', name)) }),
@@ -46,7 +46,7 @@ export function Firewall({ name }) {
 }
 
 /** @param {{ ruleSet: FirewallRuleSet }} props */
-const Rules = ({ ruleSet: { name, rules } }) => h('section',
+const Rules = ({ ruleSet: { name, rules = [] } }) => h('section',
   h('h2.subhead', `Rules of ${name}`),
   rules.length === 0 ? h('p.quiet', 'None. The policy of each adapter decides, which drops inbound traffic by default.')
     : h('ol.rules', rules.map((rule, index) => h('li', { key: index }, h('code', rule)))))

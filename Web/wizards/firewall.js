@@ -41,11 +41,11 @@ function RuleSetLoader({ name, reload }) {
 
 /** @param {{ original?: RuleSetStatus, otherNames: string[], reload: () => void }} props */
 function RuleSetWizard({ original, otherNames, reload }) {
-  const [form, setForm] = useState(() => ruleSetFormOf(original?.ruleSet))
+  const [form, setForm] = useState(() => ruleSetFormOf(original?.ruleSet ?? {}))
   const [problem, setProblem] = useState('')
   const ruleSet = ruleSetOf(form)
   const problems = ruleSetProblems(form, otherNames)
-  const tagged = [...useCluster().machines].filter(([, vm]) => tagsOf(vm).some(tag => ruleSet.tags.includes(tag))).map(([name]) => name)
+  const tagged = [...useCluster().machines].filter(([, vm]) => tagsOf(vm).some(tag => ruleSet.tags?.includes(tag))).map(([name]) => name)
   const affected = [...new Set([...original?.vms ?? [], ...tagged])]
   const save = () => {
     setProblem('')
