@@ -36,6 +36,8 @@ struct FirewallCommandTests {
             for (command, message) in mistakes { try await shell.refuse(command, with: message) }
             #expect(try await shell.run("apus export") == before)
 
+            #expect(try await shell.run("apus vm set web1 tags=none").contains("rule set web no longer applies to web1"))
+            #expect(try await shell.run("apus vm set web1 tags=web").contains("rule set web applies to web1"))
             #expect(try await shell.run("apus firewall set web --no-tags").contains(/No longer applies to +web1/))
             try await shell.run("apus vm set web1 ruleSets.lan=none outbound.lan=none; apus firewall remove admin --yes")
             #expect(try await shell.run("apus vm firewall remove web1 in accept tcp port 22 from 192.0.2.0/24").contains("is not filtered"))

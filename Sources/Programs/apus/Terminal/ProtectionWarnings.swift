@@ -22,9 +22,21 @@ extension NodeClient {
         Console.warn((try? await call(Endpoints.startOutlook, body: definition))?.warning.map { [$0] })
     }
 
+    /// Names the firewall rule sets that new tags attach or detach. An older node has none.
+    private func warnAboutRuleSets(changing old: VMDefinition, to new: VMDefinition) async {
+        for ruleSet in ((try? await call(Endpoints.ruleSets)) ?? []).map(\.ruleSet) {
+            let applies = ruleSet.applies(to: new)
+            guard applies != ruleSet.applies(to: old) else { continue }
+            Console.warn([
+                "With these tags, the firewall rule set \(ruleSet.name) \(applies ? "applies" : "no longer applies") to \(old.name)."
+            ])
+        }
+    }
+
     /// Warns if no node could start the changed VM, and shows the backup plans that it would leave with its new tags.
     func warn(aboutChanging old: VMDefinition, to new: VMDefinition) async {
         if old != new { await warnIfUnableToStart(new) }
+        if old.tags != new.tags { await warnAboutRuleSets(changing: old, to: new) }
         guard !Set(old.tags ?? []).isSubset(of: new.tags ?? []) else { return }
         await warn(about: ProtectionImpactRequest(tags: [old.name.rawValue: new.tags ?? []]))
     }
