@@ -27,7 +27,6 @@ export function Tree() {
       h(Icon, { name: icon }), h('span', label), count))
   if (!session?.cluster) return h('nav.tree', { 'aria-label': 'Node' }, h('ul',
     leaf(pageOf(), 'node', session?.node ?? 'This node'),
-    leaf(pageOf('firewall'), 'firewall', 'Firewall'),
     leaf(pageOf('reports'), 'report', 'Validation reports'),
     !mayNot && leaf(pageOf('users'), 'user', 'Users')))
   const ofMachines = [
@@ -57,6 +56,7 @@ export function Tree() {
       item(pageOf('storage'), 'All disks', count(cluster.disks.size))),
     leaf(pageOf('images'), 'image', 'Images'),
     leaf(pageOf('networks'), 'network', 'Networks'),
+    leaf(pageOf('firewall'), 'firewall', 'Firewall'),
     leaf(pageOf('reports'), 'report', 'Validation reports'),
     leaf(pageOf('tasks'), 'tasks', 'Tasks'),
     leaf(pageOf('events'), 'events', 'Events'),

@@ -37,7 +37,7 @@ export function VMFirewall({ machine }) {
           : h('p.quiet', 'The adapter is not filtered. It accepts all traffic.'))
     }),
     status.adapters.length > 0 && together(
-      h(CheckField, { label: 'Show built-in rules', isOn: showsBuiltIn, set: setShowsBuiltIn }),
+      h('section.built-in', h(CheckField, { label: 'Show built-in rules', isOn: showsBuiltIn, set: setShowsBuiltIn })),
       h(Trace, { name, adapters: status.adapters.map(({ adapter }) => adapter) })))
 }
 

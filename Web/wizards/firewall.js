@@ -104,7 +104,7 @@ function VMWizard({ vm, reload }) {
     title: 'Firewall', word: 'Save', next: save, isReady: JSON.stringify(forms) !== JSON.stringify(basis.interfaces.map(adapterFirewallFormOf)),
     show: () => together(
       h('p', 'An adapter is filtered if it has any of these settings, or if a rule set selects the VM by tag. Changes apply immediately.'),
-      basis.interfaces.map(({ name }, index) => h('div', { key: name },
+      basis.interfaces.map(({ name }, index) => h('section', { key: name },
         h('h3.subhead', `Adapter ${name}`),
         h('div.fields',
           h(TextField, {
