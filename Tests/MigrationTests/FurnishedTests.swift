@@ -78,9 +78,10 @@ extension MigrationTests {
             #expect(try await !isHeard(within: 3))
             let flushed = try await machine.lab.node(node.rawValue).exec(["nft", "flush", "ruleset"])
             #expect(flushed.isSuccess)
-            // Other machines of the node have tables, too.
+            // Other machines of the node have tables, too, and the table of this VM's connections also names its address.
             try await expectEventually(within: 30) {
-                try await machine.lab.node(node.rawValue).exec(["nft", "list", "ruleset"]).output.contains(machine.mac)
+                let rules = try await machine.lab.node(node.rawValue).exec(["nft", "list", "ruleset"]).output.split(separator: "\n")
+                return rules.contains { $0.contains("ether saddr !=") && $0.contains(machine.mac) }
             }
             #expect(try await !isHeard(within: 3))
             try await use(mac: machine.mac)
