@@ -34,6 +34,18 @@ struct AcceleratorPreflightTests {
         #expect(Self.check(running: .tcg, from: emulating, to: Self.node("n2", .kvm)).first?.contains("with tcg") == true)
     }
 
+    @Test("A node without a working firewall refuses only filtered VMs")
+    func firewall() {
+        var (node, vm) = (Self.node("n2", .kvm), VMDefinition.sample("web", memoryMiB: 512))
+        (node.bridges, node.condition) = (["br0"], NodeCondition())
+        node.condition?.facilityFaults = ["firewall": NodeFault(.blocking, "cannot run nft", remedy: "Install it.")]
+        vm.interfaces = [VMInterface(name: "lan", mac: .derived(machine: vm.id, adapter: "lan"), bridge: "br0")]
+        vm.tags = [MachineTag(unchecked: "dmz")]
+        let set = FirewallRuleSet(name: RuleSetName(unchecked: "public"), tags: vm.tags ?? [])
+        #expect(refusals(toRun: vm, as: nil, on: node, named: "n2").isEmpty)
+        #expect(refusals(toRun: vm, as: nil, on: node, named: "n2", ruleSets: [set.name: set]) == ["n2 cannot run nft. Install it."])
+    }
+
     @Test func destinationWithoutTheDisk() {
         var blind = Self.node("n2", .kvm)
         blind.disks = []

@@ -60,6 +60,7 @@ struct EventCodeTests {
         events += try ShareTests.events() + NFSRulesTests.events()
         events += try EncryptionRulesTests.events()
         events += try DirectoryUserTests.events()
+        events += try FirewallStateTests.events()
         // A cluster is created at level 1.
         #expect(
             Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue))
