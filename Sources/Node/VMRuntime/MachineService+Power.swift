@@ -25,4 +25,7 @@ extension MachineService {
             try await VMEncryptionChange.convert(vm, call.body)
         },
     ]
+
+    /// Replaces the QEMU process of a VM on this node.
+    package func replaceQEMU(of name: VMName) async throws(APIError) { _ = try await ProcessReplacement.run(controller(of: name)) }
 }

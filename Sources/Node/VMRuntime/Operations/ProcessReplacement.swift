@@ -217,11 +217,3 @@ enum ProcessReplacement {
         await MachineProcess.endCompanions(in: vm.folder.spare)
     }
 }
-
-extension MachineService {
-    /// Replaces the QEMU process of a VM on this node.
-    @discardableResult
-    package func replaceQEMU(of name: VMName) async throws(APIError) -> QEMUReplacement {
-        try await ProcessReplacement.run(controller(of: name))
-    }
-}
