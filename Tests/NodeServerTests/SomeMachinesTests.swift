@@ -134,6 +134,44 @@ struct SomeMachinesTests {
         }
     }
 
+    @Test("They cannot change or avoid the firewall of their VMs")
+    func firewall() {
+        var known = Samples.definition
+        known.interfaces = [("public", "br0"), ("private", "br1")].map {
+            VMInterface(name: $0, mac: .derived(machine: known.id, adapter: $0), bridge: $1)
+        }
+        let unfiltered = known
+        known.interfaces[0].inboundPolicy = .drop
+        #expect(known.changesFirewall(of: unfiltered) && unfiltered.changesFirewall(of: known))
+        func isRefused(_ change: (inout [VMInterface]) -> Void) -> Bool {
+            var changed = known
+            change(&changed.interfaces)
+            return changed.changesFirewall(of: known)
+        }
+        let added = VMInterface(name: "new", mac: .derived(machine: known.id, adapter: "new"), bridge: "br0")
+        #expect(isRefused { $0[0].rules = [FirewallRule(.inbound, .accept)] } && isRefused { $0[1].bridge = "br0" })
+        #expect(isRefused { $0.removeFirst() } && isRefused { $0.append(added) })
+        #expect(!isRefused { $0[0].queues = 2 } && !isRefused { $0.removeLast() })
+        #expect(
+            !isRefused {
+                $0[1] = added
+                $0[1].inboundPolicy = .drop
+            })
+    }
+
+    @Test("Only administrators add the tag of a rule set to a VM, but operators can create a VM that has it")
+    func ruleSetTags() async throws {
+        try await ConsoleStage.with { (browser) async throws in
+            var definition = Samples.definition
+            definition.tags = (definition.tags ?? []) + [MachineTag(unchecked: "dmz")]
+            let change = ChangeMachineRequest(definition: definition, basis: nil)
+            #expect(try await browser.order("/v1/machines/web/definition", change, as: "otto").body.contains("firewall rule set dmz"))
+            #expect(try await browser.order("/v1/machines/web/definition", change, as: "anna").status == 200)
+            definition.tags = [MachineTag(unchecked: "dmz")]
+            #expect(try await browser.order("/v1/machines", CreateMachineRequest(definition: definition), as: "otto").status == 200)
+        }
+    }
+
     @Test("A tag by which somebody sees machines is given and taken by administrators")
     func decisiveTags() async throws {
         try await ConsoleStage.with { (browser) async throws in
