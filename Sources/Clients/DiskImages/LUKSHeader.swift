@@ -35,8 +35,10 @@ public enum LUKSHeader {
     public static func isPresent(in container: any ImageBytes, for passphrase: String) async throws -> Bool {
         let stored = try await container.read(at: 0, count: Int(byteCount))
         guard stored.starts(with: Array("LUKS".utf8) + [0xba, 0xbe]) else { return false }
-        return try await withScratchFile { path, header in
-            try await header.write(stored, at: 0)
+        return try await withScratchFile { path, _ in
+            let file = try FileHandle(forWritingTo: URL(filePath: path))
+            try file.write(contentsOf: Data(stored))
+            try file.close()
             return try await cryptsetup(["open", "--test-passphrase", path], input: [passphrase], accepting: wrongPassphraseCode)
         }
     }
