@@ -32,7 +32,7 @@ struct NFSCommandTests {
             try await shell.refuse("apus share remove \(LabShare.name)", with: "data")
             try await shell.run("apus disk remove data")
             #expect(try await shell.run("\(add) --label data").contains("96 MiB"))
-            #expect(try await shell.run("cd \(directory); echo *.owner") == "csv1.img.owner data.img.owner\n")
+            #expect(try await shell.run("cd \(directory); echo *.owner") == "data.img.owner\n")
 
             // The metadata takes 18 MiB, and a VM can use all of the rest.
             let create = "apus vm create --volume data"
