@@ -104,6 +104,39 @@ extension MigrationTests {
             }
         }
 
+        @Test("An adapter that moves to another bridge is disconnected while its firewall changes")
+        func move() async throws {
+            try await withFilteredVM { machine in
+                let node = try await machine.stage.node(machine.ready().node)
+                func change(bridge: String, policy: FirewallAction?) async throws {
+                    let basis = try await machine.client().machine(machine.name).machine.definition
+                    var definition = basis
+                    definition.tags = nil
+                    definition.interfaces[0].bridge = bridge
+                    (definition.interfaces[0].inboundPolicy, definition.interfaces[0].outboundPolicy) = (policy, nil)
+                    _ = try await machine.client().changeMachine(machine.name, ChangeMachineRequest(definition: definition, basis: basis))
+                }
+                try await change(bridge: "br0", policy: nil)
+                for name in Stage.nodes {
+                    try await machine.stage.node(name).check(["ip", "link", "add", "br-move", "up", "type", "bridge"])
+                }
+                let steps: [(bridge: String, policy: FirewallAction?)] = [("br-move", .drop), ("br0", nil)]
+                for (bridge, policy) in steps {
+                    let ready = NSTemporaryDirectory() + "apus-firewall-\(UUID().uuidString)"
+                    defer { try? FileManager.default.removeItem(atPath: ready) }
+                    let monitor = try node.start(
+                        ["python3", machine.lab.tools.scripts + "/faults/port-events.py", ready, bridge], seconds: 90)
+                    defer { monitor.terminate() }
+                    try await requireEventually(within: 30) { FileManager.default.fileExists(atPath: ready) }
+                    try await change(bridge: bridge, policy: policy)
+                    let result = try await monitor.result()
+                    #expect(result.output.split(separator: "\n") == ["left", "filter", "joined"], "\(result.errors)")
+                }
+                try await expectEventually(within: 30) { try await machine.answers() }
+                for name in Stage.nodes { try await machine.stage.node(name).check(["ip", "link", "delete", "br-move"]) }
+            }
+        }
+
         private func withFilteredVM(options: [String] = [], _ body: (MovingMachine) async throws -> Void) async throws {
             let stage = try Stage.get()
             try await stage.machine.quiet()

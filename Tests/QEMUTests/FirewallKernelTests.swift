@@ -105,6 +105,55 @@ struct FirewallKernelTests {
         }
     }
 
+    @Test("Packets that the guest ignores or resets do not establish a connection", arguments: [false, true])
+    func unansweredPackets(isSix: Bool) async throws {
+        try await Bed.with { bed in
+            let web = FirewallPacket(.inbound, Self.tcp, port: 80, isSix: isSix)
+            func isEstablished(after packets: [(FirewallPacket, TestFrame.Flags)]) throws -> Bool {
+                try bed.load(Bed.firewall(["in accept tcp port 80"], outbound: .accept), keepsFlows: false)
+                for (packet, flags) in packets { try #require(try bed.passes(packet, flags)) }
+                let flow = try #require(try bed.kernelTable.elements(of: isSix ? "flows6" : "flows4").first)
+                return try #require(flow.expiresIn) > .seconds(120)
+            }
+            #expect(try !isEstablished(after: [(web, .syn), (web, .ack), (web, .ack)]))
+            #expect(try !isEstablished(after: [(web, .ack), (web, .ack), (web, .ack)]))
+            #expect(try !isEstablished(after: [(web, .syn), (web, [.syn, .ack]), (web, .ack)]))
+            #expect(try !isEstablished(after: [(web, .syn), (web.reply, [.rst, .ack]), (web, .ack)]))
+            #expect(try !isEstablished(after: [(web.reply, .syn), (web, .ack)]))
+            // A handshake in each direction, and connections that are older than the table.
+            #expect(try isEstablished(after: [(web, .syn), (web.reply, [.syn, .ack]), (web, .ack), (web, .ack)]))
+            #expect(try isEstablished(after: [(web.reply, .syn), (web, [.syn, .ack]), (web.reply, .ack), (web, .ack)]))
+            #expect(try isEstablished(after: [(web, .ack), (web.reply, .ack)]))
+            #expect(try isEstablished(after: [(web.reply, .ack), (web, .ack)]))
+        }
+    }
+
+    @Test("An export begins with the established connections, and a late import shortens no timeout")
+    func importOrder() async throws {
+        try await Bed.with { bed in
+            try bed.load(Bed.firewall([]))
+            func store(_ seconds: (UInt32) -> Int) throws {
+                let padding = [UInt8](repeating: 0, count: 16)
+                let flows = (0..<UInt32(1_000)).map { SetElement(key: $0.bytes + padding, expiresIn: .seconds(seconds($0))) }
+                try bed.kernelTable.add(flows, to: "flows4")
+            }
+            func established() throws -> Int {
+                try bed.kernelTable.elements(of: "flows4").count { $0.expiresIn ?? .zero > .seconds(3_600) }
+            }
+            try store { $0 < 100 ? 86_400 : 500 }
+            let batches = try bed.flows.read()
+            try bed.load(Bed.firewall([]), keepsFlows: false)
+            try bed.flows.add([batches[0]])
+            #expect(try established() == 100)
+
+            try store { $0 < 900 ? 500 : 86_400 }
+            #expect(try bed.flows.addUntilFull(batches, onlyExtends: true) == 0)
+            #expect(try established() == 200)
+            try bed.flows.add(batches)
+            #expect(try established() == 100)
+        }
+    }
+
     @Test("Fragments, two VLAN tags and other protocols do not bypass the rules", arguments: FirewallDirection.allCases)
     func unusualFrames(direction: FirewallDirection) async throws {
         try await Bed.with { bed in
@@ -156,7 +205,7 @@ struct FirewallKernelTests {
             let (idle, late) = (FirewallPacket(.outbound, 6, port: 1, isSix: isSix), FirewallPacket(.outbound, 6, port: 2, isSix: isSix))
             let tunnel = FirewallPacket(.outbound, 47, isSix: isSix)
             try source.load(firewall)
-            try #require(try source.passes(idle) && source.passes(idle.reply, .ack) && source.passes(late) && source.passes(tunnel))
+            try #require(try source.passes(idle) && source.passes(idle, .ack) && source.passes(late) && source.passes(tunnel))
             let all = try source.flows.read()
             #expect(throws: FirewallError.self) { try destination.flows.add(all) }
             try destination.load(firewall)
@@ -168,7 +217,7 @@ struct FirewallKernelTests {
             #expect(try established() == 1)
 
             let start = ContinuousClock.now
-            try #require(try source.passes(late.reply, .ack))
+            try #require(try source.passes(late, .ack))
             // As in a migration, a thread that was delayed for seconds reads everything.
             try destination.flows.add(source.flows.readChanges(since: start) ?? source.flows.read())
             #expect(try established() == 2)
@@ -201,6 +250,14 @@ struct FirewallKernelTests {
             #expect(try TapFirewall(tap: bed.tap).counters(of: table)?.overflowDrops == 1)
             try bed.inject(TestFrame(new))
             #expect(try bed.flows.count() == FlowSet.capacity)
+
+            // An import skips the full set, and continues with the others.
+            let batches = [("flows4", 24), ("flows4", 24), ("flows6", 48)].map { set, length in
+                FlowBatch(adapter: "net0", set: set, records: Data(repeating: 1, count: length - 4) + Data(count: 4))
+            }
+            #expect(try bed.flows.addUntilFull(batches, onlyExtends: false) == 2)
+            #expect(try bed.kernelTable.elements(of: "flows6").count == 1)
+            #expect(throws: FirewallError.self) { try bed.flows.add(batches) }
         }
     }
 }

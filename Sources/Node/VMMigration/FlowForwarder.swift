@@ -6,20 +6,32 @@ import Logging
 import NodeHost
 import QEMU
 
+/// The reads of a `FlowTable`. They block.
+protocol FlowSource: Sendable {
+    func read() throws(NetfilterError) -> [FlowBatch]
+    func readChanges(since start: ContinuousClock.Instant) throws(NetfilterError) -> [FlowBatch]?
+}
+
+extension FlowTable: FlowSource {}
+
 /// Copies the connections that a VM's firewall tracks to the destination of a migration (decision 0121).
 ///
-/// Like the memory, they are copied while the guest runs, so only the last changes remain for the pause.
+/// Like the memory, they are copied while the guest runs, so only the last changes remain for the pause. What does not fit into the
+/// pause follows after the resume.
 actor FlowForwarder {
-    /// Adds flows to the tables of the destination.
-    typealias Delivery = @Sendable ([FlowBatch]) async throws -> Void
+    /// Adds flows to the tables of the destination. `isLate` is true after ``finish()``.
+    typealias Delivery = @Sendable (_ batches: [FlowBatch], _ isLate: Bool) async throws -> Void
 
     private static let changeInterval = Duration.milliseconds(200)
     /// The copies on the destination must be renewed before they expire.
     private static let refreshInterval = FlowTable.importAllowance / 2
     private static let batchesPerRequest = 20
+    /// How long the paused guest waits for the last changes.
+    private static let pauseBudget = Duration.milliseconds(100)
+    private static let remainderTimeout = Duration.seconds(60)
 
     /// Each array has its own sockets, so that reading all flows does not delay reading the changes.
-    private let tables, changeTables: [FlowTable]
+    private let tables, changeTables: [any FlowSource]
     private let migration: UUID
     private let send: Delivery
     private let logger: Logger
@@ -31,11 +43,13 @@ actor FlowForwarder {
     private var (gaps, gapsAtLastCopy): (Int, Int?) = (0, nil)
     private var nextCopy = ContinuousClock.now
     private var finalRead: Task<Void, Never>?
-    private var isFinished = false
+    /// The result of ``finish()``.
+    private var lastChanges: [FlowBatch]?
+    private var remainder: Task<Void, Never>?
 
     /// Returns nil for a VM without a firewall.
     init?(_ definition: VMDefinition, filteredAdapters: [String], migration: UUID, peer: any PeerOperations, logger: Logger) {
-        self.init(definition, filteredAdapters: filteredAdapters, migration: migration, logger: logger) { batches in
+        self.init(definition, filteredAdapters: filteredAdapters, migration: migration, logger: logger) { batches, _ in
             var delivery = FrameDelivery(migration: migration, frames: [])
             delivery.flows = batches
             _ = try await peer.deliverFrames(delivery)
@@ -45,9 +59,15 @@ actor FlowForwarder {
     init?(_ definition: VMDefinition, filteredAdapters: [String], migration: UUID, logger: Logger, send: @escaping Delivery) {
         guard !filteredAdapters.isEmpty else { return nil }
         let isFiltered = { (adapter: VMInterface) in filteredAdapters.contains(adapter.name) }
-        (tables, changeTables) = (definition.flowTables(where: isFiltered), definition.flowTables(where: isFiltered))
+        self.init(migration: migration, logger: logger, tables: { definition.flowTables(where: isFiltered) }, send: send)
+    }
+
+    init(migration: UUID, logger: Logger, tables: () -> [any FlowSource], send: @escaping Delivery) {
+        (self.tables, changeTables) = (tables(), tables())
         (self.migration, self.send, self.logger) = (migration, send, logger)
     }
+
+    private var isFinished: Bool { lastChanges != nil }
 
     /// Whether the destination has all flows except ``changes``.
     private var isComplete: Bool { gapsAtLastCopy == gaps }
@@ -59,9 +79,10 @@ actor FlowForwarder {
         lastRead = lastRead ?? .now
         let batches = try await onOwnThread("read flows") { [tables] () throws in try tables.flatMap { try $0.read() } }
         for chunk in Self.chunks(of: batches) {
-            // The request to resume has newer data.
+            // The copy after the resume has newer data.
             guard isFinished == wasFinished else { return }
-            try await send(chunk)
+            try Task.checkCancellation()
+            try await send(chunk, isFinished)
         }
         gapsAtLastCopy = gapsAtStart
         nextCopy = .now + Self.refreshInterval
@@ -89,22 +110,51 @@ actor FlowForwarder {
     /// Starts reading the last changes, while QEMU saves the devices.
     func noteGuestStopped() { finalRead = Task { await self.readChanges() } }
 
-    /// Returns the flows for the request to resume, and ends the copying. The guest is paused, so errors are only logged.
+    /// Returns the flows for the request to resume, and ends the copying. The guest is paused, so it sends nothing.
     func finish() async -> [FlowBatch] {
-        guard !isFinished else { return changes }
-        if let finalRead { await finalRead.value } else { await readChanges() }
-        isFinished = true
+        if let lastChanges { return lastChanges }
+        if finalRead == nil { noteGuestStopped() }
+        let hasRead = await finalRead?.value(until: .now + Self.pauseBudget) != nil
+        if !hasRead { gaps += 1 }
+        let last = Array(changes.prefix(Self.batchesPerRequest))
+        changes.removeFirst(last.count)
+        lastChanges = last
+        return last
+    }
+
+    /// Starts sending the flows that ``finish()`` has left. Call ``close(hasMoved:)`` before the source's tables are removed.
+    func noteGuestResumed() {
+        guard remainder == nil else { return }
+        remainder = Task { await self.sendRemainder() }
+    }
+
+    /// Ends the transfer.
+    ///
+    /// - Parameter hasMoved: Whether the guest runs on the destination. If so, this first waits until the remaining flows are sent.
+    func close(hasMoved: Bool) async {
+        if hasMoved {
+            // Without a request to resume, the destination lacks the last changes.
+            if !isFinished {
+                let last = await finish()
+                changes = last + changes
+            }
+            noteGuestResumed()
+            _ = await remainder?.value(until: .now + Self.remainderTimeout)
+        }
+        remainder?.cancel()
+    }
+
+    /// The switchover cannot be undone, so errors are only logged.
+    private func sendRemainder() async {
         do {
             if !isComplete { try await copyAll() }
-            while changes.count > Self.batchesPerRequest {
-                try await send(Array(changes.prefix(Self.batchesPerRequest)))
-                changes.removeFirst(Self.batchesPerRequest)
+            for chunk in Self.chunks(of: changes) {
+                try Task.checkCancellation()
+                try await send(chunk, true)
             }
         } catch {
-            changes = changes.suffix(Self.batchesPerRequest)
             logger.warning("firewall connections were lost at a switchover", metadata: ["id": "\(migration)", "error": "\(error)"])
         }
-        return changes
     }
 
     private func collectChanges() async {
@@ -125,7 +175,7 @@ actor FlowForwarder {
 
     private func sendChanges() async throws {
         for chunk in Self.chunks(of: changes) where !isFinished {
-            try await send(chunk)
+            try await send(chunk, false)
             if !isFinished { changes.removeFirst(chunk.count) }
         }
     }

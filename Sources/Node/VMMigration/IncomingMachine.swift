@@ -37,8 +37,7 @@ package actor IncomingMachine {
     private var drain: Task<Void, Never>?
     private var deduplicator = FrameDeduplicator()
     private var deliveredFrames = 0
-    /// The connection tables of the firewall.
-    private var flowTables: [FlowTable]
+    private var flows: FlowImporter?
     private var hasLastFlows = false
     private var isClosed = false
     /// The time after which the source is not expected to send more frames.
@@ -61,7 +60,7 @@ package actor IncomingMachine {
         self.offer = offer
         self.local = local
         self.logger = logger
-        flowTables = offer.machine.definition.flowTables()
+        flows = FlowImporter(offer.machine.definition.flowTables(), vm: offer.machine.name, logger: logger)
         tpm = TPMSwitchover(vm: offer.machine.name, logger: logger)
     }
 
@@ -236,12 +235,11 @@ package actor IncomingMachine {
         return prepared.isValid(for: request.epoch, log: log, isCopyWaiting: isWaiting, at: .now - createdAt) ? prepared.record : nil
     }
 
-    /// Adds connections of the source to the firewall. A delivery that arrives after the last one is outdated, and is ignored.
+    /// Adds connections of the source to the firewall. After the request to resume, they can only extend timeouts.
     package func importFlows(_ batches: [FlowBatch], isLast: Bool = false) async throws {
-        guard isLast || !hasLastFlows else { return }
-        hasLastFlows = isLast
-        guard !batches.isEmpty else { return }
-        try await onOwnThread("import flows") { [flowTables] () throws in for table in flowTables { try table.add(batches) } }
+        let isLate = hasLastFlows || resumption != nil || resumedAt != nil
+        if isLast { hasLastFlows = true }
+        try await flows?.add(batches, isLate: isLate)
     }
 
     /// Whether to stop waiting for the source's resume request. Call it only after reading that this node owns the VM.
@@ -413,6 +411,6 @@ package actor IncomingMachine {
         drain?.cancel()
         for injector in injectors.values { injector.stop() }
         injectors = [:]
-        flowTables = []
+        flows = nil
     }
 }

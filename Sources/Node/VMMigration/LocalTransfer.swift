@@ -19,7 +19,7 @@ package actor LocalTransfer {
     private let transfer: QEMUTransfer
     private let taps: TapSwitchover
     private let flows: FlowForwarder?
-    private let deliverFlows: FlowForwarder.Delivery
+    private let importer: FlowImporter
     private let tpm: TPMSwitchover
     private let pausePoint: MigrationPausePoint
     private let logger: Logger
@@ -45,9 +45,11 @@ package actor LocalTransfer {
         let definition = source.machine.definition
         taps = try TapSwitchover(definition, logger: logger)
         let tables = definition.interfaces.enumerated().map { FlowTable(tap: definition.tap($0).alternate, adapter: $1.name) }
-        deliverFlows = { batches in try await onOwnThread("import flows") { () throws in for table in tables { try table.add(batches) } } }
-        flows = FlowForwarder(
-            definition, filteredAdapters: filteredAdapters, migration: transfer.migration, logger: logger, send: deliverFlows)
+        let importer = FlowImporter(tables, vm: source.machine.name, logger: logger)
+        self.importer = importer
+        flows = FlowForwarder(definition, filteredAdapters: filteredAdapters, migration: transfer.migration, logger: logger) {
+            try await importer.add($0, isLate: $1)
+        }
         tpm = TPMSwitchover(vm: source.machine.name, logger: logger)
     }
 
@@ -63,7 +65,7 @@ package actor LocalTransfer {
         let flush = EarlyFlush(logger: logger) { [source, storage = node.storage] in try await storage.flush(source.machine.neededDisks) }
         if !source.machine.definition.supportsLiveMigration(with: source.process.acceleration) { try await source.pause() }
         try await flows?.copyAll()
-        // After an error, the final copy in the pause repeats what is missing.
+        // After an error, a copy after the resume repeats what is missing.
         let forwarding = Task { do { try await flows?.run() } catch { warn("failed to copy firewall connections", error) } }
         defer { forwarding.cancel() }
         try await transfer.start(by: address)
@@ -78,7 +80,7 @@ package actor LocalTransfer {
         isSwitchingOver = true
         try await transfer.continueSwitchover()
         try await wait(for: .completed, progress)
-        if let changes = await flows?.finish() { try await deliverFlows(changes) }
+        if let changes = await flows?.finish() { try await importer.add(changes, isLate: false) }
         async let connected: Void = taps.connect(to: networks, in: target.process, cut: stoppedAt)
         let timeout = APIError(.timeout, "The new QEMU did not load the VM.")
         try await poll(within: transfer.timeouts.command, every: .milliseconds(1), else: timeout) {
@@ -162,6 +164,7 @@ package actor LocalTransfer {
     /// - Parameter successor: The target in its final directory.
     /// - Returns: How long the guest was paused; nil if it was paused before.
     package func finish(in successor: LocalMachine) async -> Duration? {
+        await flows?.noteGuestResumed()
         async let drained: Void = taps.drain(cut: stoppedAt)
         do { try await successor.monitor.execute(.announceSelf()) } catch { warn("QEMU did not announce the guest", error) }
         await tpm.finish()
@@ -172,6 +175,7 @@ package actor LocalTransfer {
             }
         } catch { warn("failed to move the dirty bitmaps, the next backup or replication cycle reads the whole disks", error) }
         await drained
+        await flows?.close(hasMoved: true)
         guard let stoppedAt, await changes.wait(within: .seconds(1), until: { resumedAt ?? 0 > stoppedAt }), let resumedAt else {
             return nil
         }

@@ -64,6 +64,7 @@ extension SourceRunner {
             }
             switchover.noteResumed()
             await switchover.frames.begin(cut: switchover.cut, sent: first.count, reply: reply)
+            await flows?.noteGuestResumed()
             return .destinationRuns
         } catch  where error.code == .refused {
             // It may have read the log, or the record, and gone on by itself.

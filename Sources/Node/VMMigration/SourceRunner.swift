@@ -114,6 +114,7 @@ package actor SourceRunner {
         earlyFlush = nil
         guard let ending else {
             await switchover.frames.close(hasMoved: false)
+            await flows?.close(hasMoved: false)
             account.end()
             return nil
         }
@@ -444,6 +445,9 @@ package actor SourceRunner {
             await switchover.frames.awaitDelivery(cut: switchover.cut)
             visibleGap = await switchover.visibleGap
             await bitmaps.send(transfer.trackedDisks, to: tools.peer)
+            await flows?.close(hasMoved: true)
+        } else {
+            await flows?.close(hasMoved: false)
         }
         if transfer.isRelayed {
             let words = MemoryStreams.words(in: local.process.folder) ?? "nothing yet"

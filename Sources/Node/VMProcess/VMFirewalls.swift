@@ -24,6 +24,9 @@ package actor VMFirewalls: NodeComponent {
         var failure: (reason: String, retry: ContinuousClock.Instant)?
     }
 
+    /// Makes the kernel enforce a table on a tap, or none with nil.
+    typealias TableLoader = @Sendable (_ tap: TapDevice, _ table: FirewallTable?, _ isNew: Bool) async throws -> Void
+
     private static let retryInterval = Duration.seconds(5)
     /// Each load runs a program.
     private static let concurrentReloads = 4
@@ -32,8 +35,13 @@ package actor VMFirewalls: NodeComponent {
     private var entries: [UUID: Entry] = [:]
     /// The VMs whose tables are being changed, with the tasks that wait for them.
     private var locks: [UUID: [CheckedContinuation<Void, Never>]] = [:]
+    private let loadTable: TableLoader
 
-    package init(environment: NodeEnvironment) { self.environment = environment }
+    package init(environment: NodeEnvironment) {
+        self.init(environment: environment) { tap, table, isNew in try await TapFirewall(tap: tap).apply(table, isNew: isNew) }
+    }
+
+    init(environment: NodeEnvironment, loadTable: @escaping TableLoader) { (self.environment, self.loadTable) = (environment, loadTable) }
 
     /// nil while the cluster configuration is unknown.
     private var ruleSets: [RuleSetName: FirewallRuleSet]? {
@@ -156,7 +164,12 @@ package actor VMFirewalls: NodeComponent {
         for tap in entry.taps {
             let (table, isNew) = (entry.tables[tap], newTaps.contains(tap))
             if let old, !isNew, !isForced, old.failure == nil, old.tables[tap] == table { continue }
-            do { try await TapFirewall(tap: tap).apply(table, isNew: isNew) } catch {
+            do { try await loadTable(tap, table, isNew) } catch {
+                // A VM without a firewall must also start on a node whose packet filter does not work.
+                if isNew, table == nil {
+                    warn("failed to check an unfiltered adapter for old firewall rules", definition, error)
+                    continue
+                }
                 warn("failed to load the firewall of a VM", definition, error)
                 if isNew { newAdapterFailure = "\(error)" } else { failure = "\(error)" }
             }

@@ -275,6 +275,20 @@ package actor HostNetworks {
         taps[tap.name] = Tap(network: network, way: way, tagged: tagged)
     }
 
+    /// Disconnects the taps of adapters that move to another network or bridge. If a destination is unavailable, all stay connected.
+    package func unplugForMove(_ indices: [Int], of definition: VMDefinition) async throws {
+        for adapter in indices.map({ definition.interfaces[$0] }) {
+            let bridge = try await way(for: adapter, of: definition.name, await adapter.network == nil ? nil : current()).bridge
+            guard access("/sys/class/net/\(bridge)/bridge", F_OK) == 0 else {
+                throw APIError(.refused, "The bridge \(bridge) does not exist on \(node). Create it, or select another one.", node: node)
+            }
+        }
+        for tap in indices.map({ definition.tap($0) }) {
+            taps[tap.name] = nil
+            try await IPRoute.run([["ip", "link", "set", "dev", tap.name, "nomaster"]])
+        }
+    }
+
     private func way(for adapter: VMInterface, of machine: VMName, _ look: Look?) async throws(APIError) -> NetworkPlan.Way {
         guard let network = adapter.network else { return NetworkPlan.Way(bridge: adapter.bridge) }
         func refusal(_ message: String) -> APIError { APIError(.refused, message, node: node) }

@@ -123,19 +123,32 @@ extension VMHandle {
         guard !local.follows(machine) else { return }
         let user = local.process.user
         let attachments = try await attachments(of: machine, for: user)
-        var newAdapters: [String] = []
-        for (index, interface) in machine.definition.interfaces.enumerated() {
-            if local.machine.definition.interfaces.contains(where: { $0.name == interface.name }) {
-                try await tools.networks.plug(index, of: machine.definition)
-            } else {
-                try await tools.networks.makeTap(index, of: machine.definition, for: user, isPlugged: true)
-                newAdapters.append(interface.name)
-            }
-        }
-        await tools.launcher.filterSenders(of: machine)
-        try await tools.launcher.loadFirewall(of: machine, newAdapters: newAdapters)
+        try await connectAdapters(of: machine, previous: local.machine.definition, for: user)
         try await local.follow(
             machine, attachments.disks, taps: machine.definition.taps, adapters: host.adapterSettings(for: local.process))
+    }
+
+    /// Creates and moves the taps of a running VM. An adapter that moves is disconnected while its filters change, so that neither
+    /// network reaches it through the rules for the other.
+    private func connectAdapters(of machine: VirtualMachine, previous: VMDefinition, for user: MachineUser) async throws {
+        let definition = machine.definition
+        var (newAdapters, kept, moved): ([String], [Int], [Int]) = ([], [], [])
+        for (index, adapter) in definition.interfaces.enumerated() {
+            if let old = previous.interfaces.first(where: { $0.name == adapter.name }) {
+                kept.append(index)
+                if old.network != adapter.network || old.bridge != adapter.bridge { moved.append(index) }
+            } else {
+                try await tools.networks.makeTap(index, of: definition, for: user, isPlugged: true)
+                newAdapters.append(adapter.name)
+            }
+        }
+        try await tools.networks.unplugForMove(moved, of: definition)
+        await tools.launcher.filterSenders(of: machine)
+        // The failure of a new adapter must not leave the others disconnected.
+        var failure: (any Error)?
+        do { try await tools.launcher.loadFirewall(of: machine, newAdapters: newAdapters) } catch { failure = error }
+        for index in kept { try await tools.networks.plug(index, of: definition) }
+        if let failure { throw failure }
     }
 
     /// Like ``update(_:)``, for a change that has already happened. A failure is only logged.

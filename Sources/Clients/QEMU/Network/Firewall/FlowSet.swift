@@ -23,13 +23,17 @@ struct FlowSet: Hashable, Sendable {
     var recent: String { "recent-\(name)" }
     var keyLength: Int { (version == 4 ? 8 : 32) + (hasPorts ? 12 : 4) }
     private var opening: String { "opening\(version)" }
+    /// The TCP connections that the guest has acknowledged, and that the next inbound packet establishes.
+    private var acknowledged: String { "acknowledged\(version)" }
     private var closing: String { "closing\(version)" }
 
     var declarations: [String] {
         let address = "ipv\(version)_addr"
         let type = "\(address) . \(address) . inet_proto" + (hasPorts ? " . inet_service . inet_service" : "")
         let sets = [(name, Self.defaultTimeout), (recent, "\(Self.recentTimeout.components.seconds)s")]
-        return (sets + (hasPorts ? [(opening, Self.defaultTimeout), (closing, Self.closingTimeout)] : [])).map { name, timeout in
+        // A key in `acknowledged` must not outlive its flow, which can have the closing timeout.
+        let states = [(opening, Self.defaultTimeout), (acknowledged, Self.closingTimeout), (closing, Self.closingTimeout)]
+        return (sets + (hasPorts ? states : [])).map { name, timeout in
             "  set \(name) { type \(type); flags dynamic, timeout; timeout \(timeout); size \(Self.capacity); }"
         }
     }
@@ -55,14 +59,23 @@ struct FlowSet: Hashable, Sendable {
     }
 
     /// Accepts a packet of a known TCP connection, and sets the timeout for the connection's state.
+    ///
+    /// The long timeout requires a packet of the guest. Otherwise, a remote host could fill the set for days with packets that the guest
+    /// ignores.
     func tcpRules(for direction: FirewallDirection) -> [String] {
         let key = key(for: direction)
         let (shorten, touch) = ("update @\(name) { \(key) timeout \(Self.closingTimeout) }", "update @\(recent) { \(key) }")
-        return [
-            "tcp flags & (fin | rst) != 0 update @\(closing) { \(key) } \(touch)", "\(key) @\(closing) \(shorten) accept",
-            "tcp flags & syn != 0 accept", "update @\(name) { \(key) timeout \(Self.establishedTimeout) }",
+        let close = ["tcp flags & (fin | rst) != 0 update @\(closing) { \(key) } \(touch)", "\(key) @\(closing) \(shorten) accept"]
+        let handshake =
+            direction == .inbound
+            ? ["tcp flags & syn != 0 accept", "\(key) != @\(acknowledged) accept"]
+            : ["tcp flags & syn != 0 update @\(acknowledged) { \(key) }", "tcp flags & syn != 0 accept"]
+        let establish = [
+            "update @\(name) { \(key) timeout \(Self.establishedTimeout) }",
+            "\(key) @\(acknowledged) delete @\(acknowledged) { \(key) } \(touch)",
             "\(key) @\(opening) delete @\(opening) { \(key) } \(touch)",
-        ].map { "\(family) \($0)" } + ["accept"]
+        ]
+        return (close + handshake + establish).map { "\(family) \($0)" } + ["accept"]
     }
 
     /// Accepts the packets that begin no flow.
@@ -76,9 +89,9 @@ struct FlowSet: Hashable, Sendable {
         let key = key(for: direction)
         let create = "update @\(name) { \(key) } update @\(recent) { \(key) } accept"
         guard hasPorts else { return ["\(family) meta l4proto != \(Self.protocolsWithPorts) \(create)"] }
-        return [
-            "\(family) meta l4proto 6 delete @\(closing) { \(key) } update @\(opening) { \(key) }",
-            "\(family) meta l4proto \(Self.protocolsWithPorts) \(create)",
-        ]
+        var rules = ["meta l4proto 6 delete @\(closing) { \(key) } update @\(opening) { \(key) }"]
+        // The connection is older than the table.
+        if direction == .outbound { rules.append("tcp flags & ack != 0 update @\(acknowledged) { \(key) }") }
+        return (rules + ["meta l4proto \(Self.protocolsWithPorts) \(create)"]).map { "\(family) \($0)" }
     }
 }

@@ -8,6 +8,8 @@ public struct FlowTable: Sendable {
     /// An import extends each timeout by this time, because the flow can stay active on the source until the next export.
     public static let importAllowance = Duration.seconds(60)
     private static let recordsPerBatch = 500
+    /// Only established TCP connections have more time left.
+    private static let longLifetime = Duration.seconds(600)
     /// Covers the resolution of the kernel's timers.
     private static let tolerance = Duration.milliseconds(30)
 
@@ -21,9 +23,15 @@ public struct FlowTable: Sendable {
     }
 
     /// Returns all flows. An adapter without a firewall has none.
+    ///
+    /// The established TCP connections of a set come first, so that they fit into the table that imports them.
     public func read() throws(NetfilterError) -> [FlowBatch] {
         var batches: [FlowBatch] = []
-        for set in FlowSet.all { batches += encode(try elements(of: set.name), of: set) }
+        for set in FlowSet.all {
+            var flows = try elements(of: set.name)
+            _ = flows.partition { ($0.expiresIn ?? .zero) <= Self.longLifetime }
+            batches += encode(flows, of: set)
+        }
         return batches
     }
 
@@ -45,6 +53,15 @@ public struct FlowTable: Sendable {
 
     /// Imports the batches that belong to this adapter. A later record of a flow replaces an earlier one.
     public func add(_ batches: [FlowBatch]) throws(FirewallError) {
+        if try addUntilFull(batches, onlyExtends: false) > 0 { throw FirewallError("\(NetfilterError(code: ENFILE))") }
+    }
+
+    /// Like ``add(_:)``, but skips the remaining batches of a set that is full.
+    ///
+    /// - Parameter onlyExtends: Whether to keep the timeouts that are longer. Use it when the guest already runs behind this table.
+    /// - Returns: The number of skipped flows.
+    package func addUntilFull(_ batches: [FlowBatch], onlyExtends: Bool) throws(FirewallError) -> Int {
+        var (fullSets, skipped) = (Set<FlowSet>(), 0)
         for batch in batches where batch.adapter == adapter {
             guard let set = FlowSet.all.first(where: { $0.name == batch.set }), batch.records.count.isMultiple(of: set.keyLength + 4) else {
                 throw FirewallError("The connection records for the adapter \(adapter) are invalid.")
@@ -54,10 +71,27 @@ public struct FlowTable: Sendable {
                 let seconds = bytes[start...].load(UInt32.self, at: set.keyLength)?.bigEndian ?? 0
                 return SetElement(key: Array(bytes[start..<start + set.keyLength]), expiresIn: .seconds(seconds) + Self.importAllowance)
             }
-            do { try table.add(flows, to: set.name) } catch {
-                throw FirewallError(error.isMissing ? "The firewall of the adapter \(adapter) is not loaded." : "\(error)")
+            do throws(NetfilterError) {
+                if !fullSets.contains(set) { try table.add(onlyExtends ? extending(flows, in: set) : flows, to: set.name) }
+            } catch {
+                guard error.code == ENFILE else {
+                    throw FirewallError(error.isMissing ? "The firewall of the adapter \(adapter) is not loaded." : "\(error)")
+                }
+                fullSets.insert(set)
             }
+            if fullSets.contains(set) { skipped += flows.count }
         }
+        return skipped
+    }
+
+    /// Returns the flows that a set lacks, or that expire earlier there.
+    private func extending(_ flows: [SetElement], in set: FlowSet) throws(NetfilterError) -> [SetElement] {
+        var longer: [SetElement] = []
+        for flow in flows {
+            let current = try table.element(flow.key, of: set.name)?.expiresIn ?? .zero
+            if current < (flow.expiresIn ?? .zero) { longer.append(flow) }
+        }
+        return longer
     }
 
     /// Counts the flows.
