@@ -109,8 +109,9 @@ struct FirewallKernelTests {
     func unansweredPackets(isSix: Bool) async throws {
         try await Bed.with { bed in
             let web = FirewallPacket(.inbound, Self.tcp, port: 80, isSix: isSix)
+            let firewall = try Bed.firewall(["in accept tcp port 80"], outbound: .accept)
             func isEstablished(after packets: [(FirewallPacket, TestFrame.Flags)]) throws -> Bool {
-                try bed.load(Bed.firewall(["in accept tcp port 80"], outbound: .accept), keepsFlows: false)
+                try bed.load(firewall, keepsFlows: false)
                 for (packet, flags) in packets { try #require(try bed.passes(packet, flags)) }
                 let flow = try #require(try bed.kernelTable.elements(of: isSix ? "flows6" : "flows4").first)
                 return try #require(flow.expiresIn) > .seconds(120)
