@@ -61,6 +61,34 @@ struct QEMUUpdateTests {
         #expect(await log.notes.isEmpty)
     }
 
+    @Test("an update of only QEMU installs it without a drain") func inPlace() async throws {
+        await hosts.set { ($0.withEnlargedQueues, $0.isQEMUOnly) = ([], true) }
+        #expect(try await update(n3) == "These hosts have no packages.")
+        #expect(await service(of: n3) == .active)
+    }
+
+    @Test("an update replaces outdated processes, and drains the node only for those that remain", arguments: [true, false])
+    func replacement(succeeds: Bool) async throws {
+        let database = VMName(unchecked: "db")
+        try await log.addMachine(database, on: n3)
+        await hosts.set { [web] faults in
+            (faults.withEnlargedQueues, faults.hostPhase) = ([], .installed)
+            (faults.withOutdatedQEMU, faults.irreplaceable) = ([database, web], succeeds ? [] : [database])
+        }
+        #expect(try await update(n3) == nil)
+        for vm in [database, web] {
+            let replacements = await coordinator.replacements
+            let request = try #require(replacements.inProgress)
+            #expect(request.vm == vm)
+            #expect(await service(of: n3) == .active)
+            await coordinator.replaceQEMU(request)
+            await coordinator.updateHosts()
+        }
+        #expect(await service(of: n3) == (succeeds ? .active : .draining))
+        #expect(await log.state.update?.isUnderWay == !succeeds)
+        #expect(await log.notes.contains { $0.cause == "The node lacks memory." } == !succeeds)
+    }
+
     @Test("an update does not save a VM that the new version cannot load") func save() async throws {
         try await setDrain(saves: true)
         #expect(try await update(n3)?.contains(": web.") == true)

@@ -31,6 +31,18 @@ extension MigrationTests {
             }
         }
 
+        @Test("Connections survive replacements of QEMU, and only the table of the new tap remains")
+        func replacement() async throws {
+            try await withFilteredVM { machine in
+                let node = try await machine.ready().node
+                try await withIdleConnections(to: machine) {
+                    for _ in 0..<3 { _ = try await machine.client().call(Endpoints.replaceQEMU, machine.name) }
+                }
+                #expect(try await !machine.answers())
+                try await expectEventually(within: 30) { try await tables(on: node, of: machine).map { $0.hasSuffix("_0") } == [true] }
+            }
+        }
+
         @Test("Connections survive a post-copy migration")
         func postCopy() async throws {
             try await withFilteredVM(options: ["apus.dirty=64:120"]) { machine in

@@ -58,6 +58,7 @@ struct ConsoleCoverageTests {
         "import host": "Import VMs…", "import key": "authorized_keys",
         "cluster protection": "Failure not tolerated", "cluster acknowledge": "Acknowledge…",
         "vm restart": "Restart…", "vm reset": "Reset…", "vm pause": "Pause", "vm resume": "Resume", "vm save": "Save state…",
+        "vm replace-qemu": "Replace QEMU…",
         "vm convert-disks": "Convert disks…", "vm delete-disk": "Delete disk…", "vm move": "Move to node…",
         "vm virtio": "Switch to virtio…", "vm cancel-removal": "Cancel removal",
         "site token": "Create pairing token…", "site add": "Pair with a site…", "site list": "Paired sites", "site set": "Edit site…",

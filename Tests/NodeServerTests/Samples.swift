@@ -421,6 +421,9 @@ enum Samples {
             SiteFailoverStep(.failBack, vm: UUID()),
             siteFailover, [siteFailover], [SiteFailoverPlan(siteFailover, site: "hq", primary: .unreachable)],
             SiteClearance(sites: [UUID()], vms: [UUID()]),
+            QEMUReplacement(
+                vm: VMName(unchecked: "web1"), previousVersion: "7.2.21", version: "7.2.22", isMemoryHandedOver: true, pauseMilliseconds: 9,
+                totalMilliseconds: 400),
             RestartMachineRequest(force: true), ConvertDisksRequest(isThin: true, disks: ["root"]),
             Firmware.kernel(path: "/k", initrd: nil, commandLine: ""), DiskContent.empty, DiskContent.foreign("ext4 file system"),
             DiskContent.damaged("both headers are unreadable"),

@@ -63,6 +63,15 @@ struct HostUpdateTests {
         #expect(HostPackages.qemuVersion(inPlan: other) == nil)
     }
 
+    @Test("An update is limited to QEMU if it installs and removes nothing else")
+    func qemuOnly() {
+        let qemu = "Reading package lists...\nInst qemu-utils [1] (2)\nInst qemu-system-x86 [1] (2)\nConf qemu-utils (2)\n"
+        #expect(HostPackages.isQEMUOnly(plan: qemu))
+        for plan in ["", qemu + "Inst libc6 [1] (2)\n", qemu + "Remv qemu-system-gui [1]\n"] {
+            #expect(!HostPackages.isQEMUOnly(plan: plan))
+        }
+    }
+
     @Test("A host with nothing to install says so")
     func nothingDue() throws {
         #expect(try run("look", apt: "exit 0").phase == "7 current\n")

@@ -81,7 +81,7 @@ struct WindowsTests {
         #expect(try companions(of: machine).isEmpty)
     }
 
-    @Test("The TPM keeps its state when a running VM is encrypted, migrates and restarts", .timeLimit(.minutes(10)))
+    @Test("The TPM keeps its state when a running VM is encrypted, migrates, gets a new QEMU and restarts", .timeLimit(.minutes(10)))
     func encryption() async throws {
         let stage = try MachinesTrait.get().stage
         try await stage.lab.guest().makeImage(at: stage.node(n1).stateFolder + "/signed.img", options: ["--signed"])
@@ -103,11 +103,21 @@ struct WindowsTests {
         #expect(try await machine.run(atIndex(2, Self.defineSpace), on: n1).hasPrefix("80020000001300000000"))
         try await machine.migrate(to: n2)
         #expect(try await machine.run(atIndex(3, Self.defineSpace), on: n2).hasPrefix("80020000001300000000"))
+        let measured = try await machine.run("cat /sys/class/tpm/tpm0/pcr-sha256/7", on: n2)
+        for index in 4...5 {
+            _ = try await client.call(Endpoints.replaceQEMU, machine.name)
+            #expect(try await machine.run("cat /sys/class/tpm/tpm0/pcr-sha256/7", on: n2) == measured)
+            #expect(try await machine.run(atIndex(index, Self.defineSpace), on: n2).hasPrefix("80020000001300000000"))
+        }
+        // The TPM restarts at a reset, and its directory has been renamed since it opened its state.
+        try await stage.shell.run("apus vm reset \(machine.name)")
+        try await awaitBoot(of: machine, on: n2)
+        #expect(try await machine.run(atIndex(5, Self.readSpace), on: n2).hasPrefix("80010000003e00000000"))
 
         try await stage.shell.run("apus vm stop \(machine.name) --force")
         try await stage.shell.run("rm -f /run/apus/machines/\(machine.name)/serial.log; apus vm start \(machine.name) --on n1")
         try await awaitBoot(of: machine, on: n1)
-        for index in 1...3 { #expect(try await machine.run(atIndex(index, Self.readSpace), on: n1).hasPrefix("80010000003e00000000")) }
+        for index in 1...5 { #expect(try await machine.run(atIndex(index, Self.readSpace), on: n1).hasPrefix("80010000003e00000000")) }
         try await machine.delete()
     }
 

@@ -177,6 +177,7 @@ struct EncryptionChangeTests {
                 try await vm.verify(isEncrypted: true)
                 try await shell.run("apus vm stop db; apus vm convert-disks db thin --disk root; apus vm start db")
                 vm.boot = try await vm.guest.nextLine().boot
+                try await shell.run("apus vm replace-qemu db")
                 try await vm.verify(isEncrypted: true)
             }
         }

@@ -71,6 +71,12 @@ struct StormOperation {
                 return definition.memoryMiB == memory && definition.vcpus == vcpus
             }
         },
+        whileRunning("replace-qemu") { call in
+            guard try await call.storm.attempt("vm set \(call.vm) sharedMemory=\(call.pick(["yes", "yes", "no"]))", on: call.node) else {
+                return
+            }
+            try await call.apus("vm replace-qemu \(call.vm)")
+        },
         whileRunning("migrate") { try await $0.apus("vm migrate \($0.vm) \($0.pick(["", "--quick"]))") },
         Self("move", when: \.vm.mayBeStopped) { call in
             let node = call.pick(call.storm.lab.nodes).name
