@@ -158,7 +158,8 @@ struct FirewallStateTests {
     mutating func problems() throws {
         try add(Self.ruleSet("web"))
         let fault = NodeFault(.degraded, "cannot reload the rules", remedy: "See the log.")
-        cluster.facts[StateFixture.id(1)]?.condition?.firewallFaults = [vm.id.uuidString: fault]
+        let faults = [vm.id.uuidString: fault]
+        cluster.facts[StateFixture.id(1)]?.condition?.firewallFaults = faults
         #expect(cluster.assess().report.problems.map(\.message) == ["The firewall of vm1 needs attention: node1 cannot reload the rules."])
         #expect(state.protectionImpact(of: .init(tags: ["vm1": []])).warnings == ["After this change, no firewall rule set filters vm1."])
         #expect(state.protectionImpact(of: .init(tags: ["vm1": [MachineTag(unchecked: "new"), Self.tag]])).warnings.isEmpty)
