@@ -18,6 +18,8 @@ package actor ConnectionResetService: NodeComponent {
     /// The number of other nodes that receive the lists of this node.
     private static let copyCount = 2
     private static let listsPerRequest = 8
+    /// The configuration level from which the setting `resetConnections` can turn the feature off.
+    private static let level = 25
 
     /// The endpoints for other nodes.
     package static let routes: [Route<ConnectionResetService>] = [
@@ -29,6 +31,7 @@ package actor ConnectionResetService: NodeComponent {
     private nonisolated let executor = ThreadExecutor(label: "connections")
     private nonisolated let copyRequests = Inbox<Void>(keepsLast: true)
     private var store: ConnectionStore
+    private var budget = RecordingBudget()
     private var guests: [UUID: GuestConnections] = [:]
     /// The latest list of each guest on this node.
     private var published: [UUID: ConnectionList] = [:]
@@ -67,7 +70,7 @@ package actor ConnectionResetService: NodeComponent {
     ///
     /// - Returns: The new guests, which the caller must run.
     private func startRound() async -> [GuestConnections] {
-        guard let state = await registry.state else { return [] }
+        guard let state = await registry.state, state.hasLevel(Self.level) else { return [] }
         var (present, added) = (Set<UUID>(), [GuestConnections]())
         for local in await machines.localMachines {
             guard let entry = state.machines[local.machine.name], let guest = trackedGuest(local, entry.machine.definition) else {
@@ -101,14 +104,22 @@ package actor ConnectionResetService: NodeComponent {
             hasBooted: !local.process.continuesGuest, adapters: adapters)
     }
 
-    private func forget(_ vm: UUID) { (guests[vm], published[vm]) = (nil, nil) }
+    private func forget(_ vm: UUID) {
+        (guests[vm], published[vm]) = (nil, nil)
+        budget.remove(vm)
+    }
 
     // MARK: Lists
 
-    func publish(_ list: ConnectionList) throws {
+    /// Stores a list and has it copied. Returns the time that this has taken on the thread.
+    func publish(_ list: ConnectionList) throws -> Duration {
         published[list.vm] = list
         copyRequests.put(())
-        try store.save(list)
+        return try ContinuousClock().measure { try store.save(list) }
+    }
+
+    func interval(of vm: UUID, afterWorking time: Duration, sending byteCount: Int) -> Duration {
+        budget.interval(of: vm, afterWorking: time, sending: byteCount)
     }
 
     func storedList(of vm: UUID) -> ConnectionList? {

@@ -111,12 +111,14 @@ actor GuestConnections: NodeComponent {
         guard var next = list else { return }
         let start = ContinuousClock.now
         let records = try tables.mapValues { try $0.records() }
-        // A guest with very many connections gets at most a tenth of the thread.
-        nextRound = .now + (.now - start) * 9
-        guard records != recorded || nextRefresh <= .now else { return }
-        (next.epoch, next.sequence, next.adapters) = (max(epoch, next.epoch), next.sequence &+ 1, records.mapValues(\.data))
-        (list, recorded, nextRefresh) = (next, records, .now + Self.refreshInterval)
-        try await service.publish(next)
+        var (time, byteCount) = (ContinuousClock.now - start, 0)
+        if records != recorded || nextRefresh <= .now {
+            (next.epoch, next.sequence, next.adapters) = (max(epoch, next.epoch), next.sequence &+ 1, records.mapValues(\.data))
+            (list, recorded, nextRefresh) = (next, records, .now + Self.refreshInterval)
+            (time, byteCount) = (.now - start, next.adapters.values.reduce(0) { $0 + $1.count })
+            time += try await service.publish(next)
+        }
+        nextRound = start + (await service.interval(of: guest.id, afterWorking: time, sending: byteCount))
     }
 
     // MARK: Resetting
