@@ -155,9 +155,10 @@ struct ConnectionResetTests {
         let busy = (0..<20).map { _ in UUID() }
         let intervals = busy.map { budget.interval(of: $0, afterWorking: .milliseconds(50), sending: 500_000) }
         #expect(intervals.first == .milliseconds(500) && intervals.last == .seconds(10))
-        #expect(budget.interval(of: UUID(), afterWorking: .milliseconds(1), sending: 500) < .seconds(1))
+        let quiet = budget.interval(of: UUID(), afterWorking: .milliseconds(1), sending: 500)
         for vm in busy { budget.remove(vm) }
-        #expect(budget.interval(of: busy[0], afterWorking: .seconds(1), sending: 0) < .seconds(5))
+        let alone = budget.interval(of: busy[0], afterWorking: .seconds(1), sending: 0)
+        #expect(quiet < .seconds(1) && alone < .seconds(5))
     }
 
     @Test("The event counts the connections of all adapters, and names the cause of a failure")

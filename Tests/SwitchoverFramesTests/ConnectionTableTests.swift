@@ -53,6 +53,8 @@ struct ConnectionTableTests {
             try await lab.command("link", "set", "destination", "up")
             let table = ConnectionTable(tap: "source", mac: try #require(MACAddress("52:54:00:12:34:56")))
             let network = Network(lab: lab, guestTap: try lab.tap("source"), peerTap: try lab.tap("destination"), table: table)
+            // The bridge has learned the peer's address on another port.
+            try network.peerTap.send(frame(to: broadcast))
             // The first call binds the table's socket to the namespace.
             #expect(try !lab.inside { try table.exists })
             try await network.load(table.script)
