@@ -135,8 +135,11 @@ enum ProcessReplacement {
         try vm.folder.exchangeWithSpare()
         vm.local = new
         await vm.tools.departures.pausePoint.wait(at: "replacement-committed")
-        var mayHaveRun = !new.process.hasEnded
+        var mayHaveRun = false
         do {
+            // A process that is exiting or hangs fails here, where the way back is still open.
+            _ = try await new.monitor.execute(.queryStatus)
+            mayHaveRun = true
             do throws(QMPError) { try await new.monitor.execute(.cont) } catch {
                 if error.isRefusal { mayHaveRun = false }
                 throw error
