@@ -27,7 +27,11 @@ struct SiteFirewallTests {
             try await hq.refuse("vm migrate web1 --to dr/", with: missing)
             try await dr.refuse("replica test web1 --force", with: missing)
             try await requireEventually(within: 120, every: 1_000) {
-                try await hq.attempt("cluster protection --json").output.contains(missing)
+                try await dr.attempt("cluster protection --json").output.contains(missing)
+            }
+            // The primary site learns only whether the VM could start.
+            try await requireEventually(within: 120, every: 1_000) {
+                try await hq.attempt("cluster protection --json").output.contains("Site dr could not start the VM")
             }
             try await hq.powerOff()
             try await dr.refuse("replica failover web1 --point \(old) --yes", with: missing)
