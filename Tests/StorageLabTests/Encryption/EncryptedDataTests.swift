@@ -148,6 +148,8 @@ struct EncryptedDataTests {
                 _ = try await change
                 try await stage.settle()
 
+                // The restarted service reports its saved copy of the VM until it has read the configuration.
+                try await requireEventually(within: 60) { try await shell.client.machine(VMName(name)).machine.firmwareVariables != nil }
                 let variables = try #require(await shell.client.machine(VMName(name)).machine.firmwareVariables)
                 let old = try #require(await shell.client.machine(VMName("first")).machine.extents["root"])
                 let file = try shell.lab.backingFile(lun: 2)
