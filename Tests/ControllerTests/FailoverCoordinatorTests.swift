@@ -140,14 +140,16 @@ struct FailoverCoordinatorTests {
         #expect(await presence == .fenced)
     }
 
-    @Test("on NFS, the wait for the watchdog starts before the fence device is tried")
-    func watchdogAndFenceDevice() async throws {
+    @Test("on NFS, the wait for the watchdog starts before the fence device is tried, unless a volume stalls", arguments: [false, true])
+    func watchdogAndFenceDevice(isStalled: Bool) async throws {
+        await hosts.set { $0.stallsResetRequests = isStalled }
         try await log.addNFSVolume()
         try await log.commit(.setWatchdog(node: n3.id, seconds: 30))
         try await log.commit(.setFenceDevice(node: n3.id, device: FenceDevice(agent: "fence_ipmilan", options: [:])))
         try await loseNode()
         await failOver()
-        #expect(await hosts.actions.suffix(2) == [.requestReset, .powerOff])
+        let actions = await hosts.actions.filter { $0 == .requestReset || $0 == .powerOff }
+        #expect(actions == (isStalled ? [.powerOff] : [.requestReset, .powerOff]))
     }
 
     @Test("a VM on NFS waits for a power-off, a reset or a confirmation, and the other VMs do not", arguments: FencingLevel.allCases)

@@ -1,3 +1,4 @@
+import Foundation
 import Glibc
 import TestSupport
 import Testing
@@ -35,7 +36,8 @@ final class LateFeedTests {
         var hasStalled = false
         let isFedLate = try feedGuard.feed(device, before: deadline) {
             hasStalled = true
-            while BootClock.now < deadline + .milliseconds(100) { usleep(10_000) }
+            // Unlike `usleep`, this sleep continues after the timer's signal.
+            Thread.sleep(forTimeInterval: 1.1)
         }
         #expect(hasStalled && !isFedLate)
         #expect(readFeeds() == 0)
@@ -59,7 +61,9 @@ final class LateFeedTests {
         let folder = WatchdogFolder(path: directory.path)
         try startHolder(in: folder)
         #expect(readFeeds() == 0)
+        #expect(WatchdogHolder.isRunning(in: folder))
         try await WatchdogHolder.stop(in: folder)
+        #expect(!WatchdogHolder.isRunning(in: folder))
         // The holder can close its FIFO before the device. The call returns when the last writer has gone.
         var entry = pollfd(fd: reader, events: Int16(POLLIN), revents: 0)
         #expect(Glibc.poll(&entry, 1, 30_000) == 1)

@@ -24,6 +24,13 @@ public enum WatchdogHolder {
         guard errno == 0 else { throw WatchdogError("The process that keeps the watchdog open cannot be started: \(problem()).") }
     }
 
+    /// Whether a holder is running. Only a holder reads the FIFO.
+    public static func isRunning(in folder: WatchdogFolder) -> Bool {
+        let fifo = open(folder.holder, O_WRONLY | O_NONBLOCK | O_CLOEXEC)
+        if fifo >= 0 { close(fifo) }
+        return fifo >= 0
+    }
+
     /// Ends the holder, if there is one, and waits for it. This feeds the watchdog if no other process has it open.
     public static func stop(in folder: WatchdogFolder) async throws(WatchdogError) {
         let hasExited = await poll(within: .seconds(3), every: .milliseconds(10)) { () -> Bool in

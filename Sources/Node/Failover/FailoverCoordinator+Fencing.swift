@@ -91,7 +91,8 @@ extension FailoverCoordinator {
         var attempt = FencingAttempt(levels: state.fencingLevels(of: node), hasNFS: hasNFS)
         var isOff = false
         while let (level, isLast) = attempt.next {
-            if level == .agent, hasNFS { await startWatchdogWait(for: node, state) }
+            // A stalled volume must not delay a working fence device. The watchdog level repeats an incomplete request.
+            if level == .agent, hasNFS { await withTimeout(.seconds(1)) { await self.startWatchdogWait(for: node, state) } }
             let outcome: FencingOutcome
             do {
                 outcome =

@@ -42,6 +42,7 @@ struct WatchdogCommand: AsyncParsableCommand {
             if folder.isToDisarm { break }
             let isFed: Bool
             if let feedGuard {
+                if !WatchdogHolder.isRunning(in: folder) { replaceHolder(of: device, in: folder) }
                 let start = BootClock.now
                 // A message keeps Corosync busy while it decides on the quorum of a new ring.
                 let hasQuorum = if await quorum.hasQuorum(), await probe.receivesOwnMessage() { await quorum.hasQuorum() } else { false }
@@ -61,6 +62,14 @@ struct WatchdogCommand: AsyncParsableCommand {
         try device.disarm()
         try await WatchdogHolder.stop(in: folder)
         print("disarmed")
+    }
+
+    /// A failure must not end this process, because its exit would feed the watchdog. The next round tries again.
+    private func replaceHolder(of device: borrowing WatchdogDevice, in folder: WatchdogFolder) {
+        print("the process that keeps the watchdog open has exited: starting a new one")
+        // Holders are the only children of this process.
+        waitpid(-1, nil, WNOHANG)
+        do throws(WatchdogError) { try WatchdogHolder.start(holding: device, in: folder) } catch { print(error) }
     }
 
     /// - Returns: nil if this host cannot prevent a late feed. The watchdog then works as without `--precise`.

@@ -21,6 +21,7 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
     struct Faults {
         var arrayRefusesToFence = false
         var fenceDeviceFails = false
+        var stallsResetRequests = false
         var withoutStorage: Set<NodeName> = []
         var withoutMemory: Set<NodeName> = []
         /// The free memory of the nodes in ``withoutMemory``.
@@ -158,7 +159,8 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
         actions.append(.awaitLeaseEnd(await log.state.nodes[node]?.presence))
     }
 
-    func requestReset(of node: NodeID, loss: UInt64, in state: ClusterState) -> Bool {
+    func requestReset(of node: NodeID, loss: UInt64, in state: ClusterState) async throws -> Bool {
+        if faults.stallsResetRequests { try await Task.sleep(for: .seconds(30)) }
         if actions.contains(.requestReset) { return true }
         actions.append(.requestReset)
         return false
