@@ -97,6 +97,7 @@ export const commandActions = [
   ['vm delete-disk *', 'Delete disk…', 'machines/*/hardware'],
   ['vm cancel-removal *', 'Cancel removal', 'machines/*'],
   ['vm restore', 'Undelete…', 'deleted-machines'],
+  ['vm clone *', 'Clone…', 'machines/*/clone'],
   ['vm deploy *', 'Deploy VMs…', 'machines/*/deploy'],
   ['vm move-disks *', 'Move disks…', 'machines/*/move-disks'],
   ['vm convert-disks *', 'Convert disks…', 'machines/*/convert-disks'],
