@@ -1088,6 +1088,7 @@ interface VMDefinition {
   firmware: Firmware  // Firmware that boots the guest. For a direct kernel boot, a file has { kernel: PATH, initrd: PATH, commandLine: TEXT }.
   freezesForBackup?: boolean  // Whether the guest agent freezes the guest's file systems for a backup. Default: true.
   guest?: 'windows'  // Guest operating system, if it needs specific virtual devices.
+  hasSharedMemory?: boolean  // Whether QEMU can be replaced without copying the memory. It takes effect at the next start, migration or QEMU replacement. Default: false.
   hotAdded?: { guestBaselineMiB?: number, modulesMiB: number[], vcpus: number }  // The part of memoryMiB and vcpus that was added since the VM booted. Ignored in requests.
   id: string  // SMBIOS system UUID of the VM.
   interfaces: VMInterface[]  // Network adapters.
@@ -1182,6 +1183,7 @@ interface VMStatus {
   policy?: MachinePolicy  // High availability policy. Absent for the default policy, or if unknown.
   policyRevision?: string  // The revision of the policy.
   processID?: number
+  qemu?: { hasSharedMemory: boolean, isOutdated: boolean, version: string }  // The QEMU process of the VM. Absent if the VM has none, and from older versions.
   replication?: { isLate: boolean, isStale?: boolean, role: ReplicationRole, site: string }  // Role in replication. Absent if the VM has no counterpart at another site.
   savedAt?: string  // Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.
   state: VMRunState
