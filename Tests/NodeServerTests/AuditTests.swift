@@ -17,6 +17,7 @@ struct AuditTests {
     private static let exemptSuffixes = [
         "/migration-plan", "/migration-plans", "/site-move-plan", "/site-failover/plan", "/what-if", "/backups/impact", "/backups/preview",
         "/backups/select", "/audit/search", "/uploads/{id}/{from}", "/vm-settings/check", "/vm-settings/password-hash",
+        "/firewall/trace",
     ]
 
     private static func needsRecord(_ endpoint: EndpointDescription) -> Bool {

@@ -6,11 +6,14 @@ extension RuleSetName: Described {
 }
 extension FirewallRule: Described {
     /// A rule is one line of text in JSON.
-    public static var schema: Schema { .text(pattern: " ") }
+    public static var schema: Schema { .text(pattern: "^ *[A-Za-z]+ +[A-Za-z]+( .*)?$") }
 }
 extension FirewallPacket: Described {
     /// The addresses are required, so they need a pattern that selects a valid example.
-    public static var notes: [String: Note] { ["source": Note(.text(pattern: "[.:]")), "destination": Note(.text(pattern: "[.:]"))] }
+    public static var notes: [String: Note] {
+        let address = Note(.text(pattern: "^[0-9A-Fa-f]*[.:][0-9A-Fa-f.:/]+$"))
+        return ["source": address, "destination": address]
+    }
 }
 extension FirewallDirection: Described {}
 extension FirewallAction: Described {}
