@@ -156,7 +156,7 @@ struct ToolAnswers: Sendable {
         async let units = answer(["systemctl", "show", "--property=Id,LoadState,ActiveState,UnitFileState"] + unitNames)
         async let timedate = answer(["timedatectl", "show"])
         async let chrony = answer(["chronyc", "-c", "tracking"])
-        async let ruleset = answer(["nft", "-terse", "-json", "list", "ruleset"])
+        async let ruleset = answer(["nft", "--terse", "-json", "list", "ruleset"])
         async let corosync = answer(["corosync", "-v"])
         async let lvm = usesKernelDisks ? answer(["lvm", "pvs", "--all", "--noheadings"]) : nil
         return await Self(
