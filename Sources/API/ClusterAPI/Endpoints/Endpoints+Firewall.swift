@@ -20,5 +20,5 @@ extension Endpoints {
     /// `apus vm firewall trace`. It changes nothing, and also works for a stopped VM.
     public static let traceFirewall = Endpoint<FirewallTraceRequest, FirewallTrace>(
         .post, "/v1/machines/{name}/firewall/trace", "Find the firewall rule that matches a new connection", for: .operators,
-        role: .reader, allowsTagLimitedUsers: true, deadline: .seconds(10))
+        role: .reader, allowsTagLimitedUsers: true, deadline: .seconds(10), maxRequestBytes: 4 << 10)
 }
