@@ -185,7 +185,9 @@ package struct DefinitionReader {
         for (key, value) in mapping {
             guard case .scalar(let scalar) = key, let name = allowed.first(where: { $0.lowercased() == scalar.string.lowercased() }) else {
                 let shown = key.scalar.map { quoted($0.string) } ?? "a key that is not a string"
-                note(path, "\(shown) is not a known field. Valid fields: \(allowed.joined(separator: ", ")).", line: line(key))
+                // The list is long, so only the first problems repeat it.
+                let list = problems.count < 10 ? " Valid fields: \(allowed.joined(separator: ", "))." : ""
+                note(path, "\(shown) is not a known field.\(list)", line: line(key))
                 continue
             }
             if fields[name] != nil {
