@@ -94,6 +94,7 @@ struct AdmissionTests {
         case .editTemplate: "Rename a template or convert it to a VM"
         case .replicate: "Replication cycle"
         case .growDisk: "Growth of a thin disk"
+        case .resizeMemory: "Resize of dynamic memory"
         case .restartAfterCrash: "Automatic restart"
         case .drain: "Node drain"
         case .rescue: "Migration after I/O errors"

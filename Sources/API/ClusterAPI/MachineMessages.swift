@@ -114,6 +114,8 @@ public struct IncomingOffer: Hashable, Sendable, Codable {
     public var multifdChannels: Int?
     /// How many migrations the source runs at a time. Absent from older versions.
     public var concurrency: Int?
+    /// The frozen size and the balloon state of a VM with dynamic memory.
+    public var dynamicMemory: DynamicMemoryStatus?
     public init(
         migration: UUID, machine: VirtualMachine, source: NodeName, epoch: UInt64, acceleration: Acceleration, qemuVersion: String,
         postCopy: Bool, layout: Int? = nil, hasRelay: Bool? = nil, guest: GuestInfo? = nil, trackedDisks: [String]? = nil,

@@ -59,7 +59,9 @@ extension FailoverCoordinator {
                 because: "The guest has not shut down. Power it off with: apus vm stop \(machine.name) --force"
             )
         }
+        let memory = Dictionary(running.map { ($0.machine.name, $0) }) { $1 }.compactMapValues(\.dynamicMemory)
         let leaving = staying.filter { $0.policy?.departure != .stop }.sorted { $0.name < $1.name }
+            .map { $0.migrating(with: memory[$0.name]) }
         let enlarged = Set(running.filter { $0.hasEnlargedQueues == true }.map(\.machine.name))
         let failures = await migrate(leaving, enlarged: enlarged, off: node, state, history: migrations.compactMap(\.record))
         // A host that shuts down stops the guests that remain.

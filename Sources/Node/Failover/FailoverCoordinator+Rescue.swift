@@ -56,7 +56,7 @@ extension FailoverCoordinator {
         because reason: (NodeName) -> String
     ) async {
         guard let name = state.nodes[node]?.name, let underWay = try? await nodes.migratingMachines(on: name) else { return }
-        let leaving = machines.filter { !underWay.contains($0.name) }
+        let leaving = machines.filter { !underWay.contains($0.name) }.map { $0.migrating(with: nil) }
         let placement = place(
             leaving, on: able, beside: state.machines.values, images: state.images ?? [:], ruleSets: state.ruleSets ?? [:])
         for machine in leaving.map(\.name).sorted() {

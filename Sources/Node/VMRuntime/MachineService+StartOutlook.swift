@@ -14,7 +14,9 @@ extension MachineService {
         guard DefinitionRules.problems(in: definition, mayLackSizes: true).isEmpty else {
             return StartOutlook(warning: warning.text(memoryMiB: definition.memoryMiB))
         }
-        let isRunning = state?.machines.values.contains { $0.machine.definition.id == definition.id && $0.desired == .running } ?? true
-        return StartOutlook(warning: warning.text(for: definition, needsFreeMemory: !isRunning && definition.isTemplate != true))
+        var vm = state?.machines.values.first { $0.machine.definition.id == definition.id }
+        vm?.planned = definition
+        let needsFreeMemory = state != nil && vm?.desired != .running && definition.isTemplate != true
+        return StartOutlook(warning: warning.text(for: definition, needsFreeMemory: needsFreeMemory, startupMiB: vm?.startupMiB))
     }
 }

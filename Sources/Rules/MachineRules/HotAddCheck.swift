@@ -33,6 +33,13 @@ public struct HotAddCheck: Sendable {
         return UInt64(word.dropFirst(4), radix: 16).map { $0 & 0x8000_0000 == 0 }
     }
 
+    /// Returns the total memory of a guest as if its balloon were empty. Linux subtracts the balloon from its total, and Windows does not.
+    ///
+    /// - Parameter actualMiB: The size from `query-balloon`.
+    public static func guestTotalMiB(of definition: VMDefinition, reportedMiB: Int, actualMiB: Int) -> Int {
+        reportedMiB + (definition.guest == .windows ? 0 : max(definition.memoryMiB - actualMiB, 0))
+    }
+
     /// Returns how much of the added memory a guest does not use.
     ///
     /// - Parameters:

@@ -29,6 +29,8 @@ public struct MachineLife: Hashable, Sendable {
     public var crashPolicy = CrashPolicy.restart
     /// A user has asked for a restart, and the guest is taking long to shut down.
     public var isRestarting = false
+    /// The guest exceeds its assigned memory, and must stay paused until it gets more.
+    public var lacksMemory = false
 
     public struct Log: Hashable, Sendable {
         /// nil when it was deleted.
@@ -149,7 +151,7 @@ public struct MachineLife: Hashable, Sendable {
     /// A QEMU that an interrupted save or restore left behind never runs. Both steps end it, and `start` loads the saved state.
     private var whileSaved: MachineStep { shouldRun && log?.machine?.desired == .running ? .start : .rest }
 
-    private var isPaused: Bool { log?.machine?.isPaused == true }
+    private var isPaused: Bool { log?.machine?.isPaused == true || lacksMemory }
     var isSaved: Bool { log?.machine?.savedState != nil }
     private var belongsToOtherSite: Bool { log?.machine?.replication?.role.mayRun == false }
     private var mayExecute: Bool { !isPaused && !isSaved && !belongsToOtherSite }

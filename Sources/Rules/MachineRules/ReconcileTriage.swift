@@ -58,7 +58,7 @@ public struct ReconcileTriage: Hashable, Sendable {
     public var isStoppedForDrain = false
     /// Whether the VM should run, as far as this node knows.
     public var shouldRun = false
-    /// Whether a user has paused the VM.
+    /// Whether the VM must stay paused, for a user or for lack of memory.
     public var isPaused = false
 
     /// Creates the facts for a node without quorum.

@@ -19,6 +19,8 @@ public struct PreflightFacts: Hashable, Sendable {
     public var hasEnlargedQueues: Bool
     /// The cluster's firewall rule sets.
     public var ruleSets: [RuleSetName: FirewallRuleSet]
+    /// The memory of a running VM that has a minimum.
+    public var dynamicMemory: DynamicMemoryStatus?
 
     public init(
         machine: VirtualMachine, state: VMRunState, owner: NodeName?, source: NodeFacts, destination: NodeFacts,
@@ -65,7 +67,9 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
     let guest = RunningGuest(
         host: facts.source.node, layout: facts.layout?.rawValue, acceleration: facts.acceleration, cpuVendor: facts.source.cpuVendor,
         hasEnlargedQueues: facts.hasEnlargedQueues)
-    reasons += refusals(toRun: definition, as: guest, on: facts.destination, named: destination.rawValue, ruleSets: facts.ruleSets)
+    reasons += refusals(
+        toRun: definition, as: guest, on: facts.destination, named: destination.rawValue, ruleSets: facts.ruleSets,
+        assignedMiB: facts.dynamicMemory?.migrationMiB)
     if order.postCopy {
         for node in [facts.source, facts.destination] where !node.acceptsPostCopy {
             reasons.append(
@@ -112,9 +116,10 @@ public struct RunningGuest: Hashable, Sendable, Codable {
 /// - Parameters:
 ///   - guest: nil if the VM boots on the node.
 ///   - ruleSets: The firewall rule sets of the node's cluster.
+///   - assignedMiB: The size that a VM with dynamic memory needs; nil for its maximum.
 public func refusals(
     toRun definition: VMDefinition, as guest: RunningGuest?, on node: NodeFacts, named destination: String,
-    ruleSets: [RuleSetName: FirewallRuleSet] = [:]
+    ruleSets: [RuleSetName: FirewallRuleSet] = [:], assignedMiB: Int? = nil
 ) -> [String] {
     let vm = definition.name
     var reasons: [String] = []
@@ -150,10 +155,10 @@ public func refusals(
             "\(vm) runs with \(guest.acceleration.rawValue), and \(destination) runs VMs with \(node.acceleration.rawValue). "
                 + "A running VM cannot change its accelerator. Stop the VM and start it on \(destination).")
     }
-    let needed = definition.memoryMiB + memoryReserveMiB
-    if node.memoryAvailableMiB < needed {
+    let needed = definition.requiredMemoryMiB(assignedMiB: assignedMiB)
+    if node.memoryCapacityMiB < needed + memoryReserveMiB {
         reasons.append(
-            "\(destination) has \(node.memoryAvailableMiB) MiB of memory free, but \(vm) needs \(definition.memoryMiB) MiB "
+            "\(destination) has \(node.memoryCapacityMiB) MiB of memory \(node.memoryCapacityAdjective), but \(vm) needs \(needed) MiB "
                 + "and \(memoryReserveMiB) MiB are reserved for the host.")
     }
     reasons += Set(
@@ -183,7 +188,10 @@ public struct ArrivalFacts: Hashable, Sendable {
     public var record: OwnershipRecord
     /// Whether it has a machine of that name that does not come from the same source.
     public var holdsAnother: Bool
+    /// The free and the reclaimable memory.
     public var memoryAvailableMiB: Int
+    /// The size that a VM with dynamic memory arrives with; nil for its maximum.
+    public var assignedMiB: Int?
     /// Files that the machine boots from and that the node does not have.
     public var missingFiles: [String]
     /// Whether it can build what the machine was booted with.
@@ -216,8 +224,9 @@ public func objections(
             "The ownership record shows that \(record.owner) owns \(vm) at epoch \(record.epoch), not \(source) at epoch \(epoch).")
     }
     if facts.holdsAnother { reasons.append("\(node) already has a VM named \(vm).") }
-    if facts.memoryAvailableMiB < machine.definition.memoryMiB {
-        reasons.append("\(node) has \(facts.memoryAvailableMiB) MiB of memory free, but \(vm) needs \(machine.definition.memoryMiB) MiB.")
+    let needed = machine.definition.requiredMemoryMiB(assignedMiB: facts.assignedMiB)
+    if facts.memoryAvailableMiB < needed {
+        reasons.append("\(node) has \(facts.memoryAvailableMiB) MiB of memory free, but \(vm) needs \(needed) MiB.")
     }
     if !facts.knowsLayout { reasons.append(unknownDevices(of: vm, on: node.rawValue)) }
     for file in facts.missingFiles {

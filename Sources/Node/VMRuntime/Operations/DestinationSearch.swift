@@ -13,11 +13,12 @@ enum DestinationSearch {
             )
         }
         guard vm.local != nil else { throw vm.error(.refused, "\(name) is not running. Move it with: apus vm move \(name)") }
+        let migrating = machine.migrating(with: await vm.status.dynamicMemory)
         var facts = try await vm.factsOfTakers(in: state)
         var rejections: [String] = []
         // Each round removes one node.
         while true {
-            switch DestinationChoice(for: machine, in: state, on: facts) {
+            switch DestinationChoice(for: migrating, in: state, on: facts) {
             case .impossible(let reason):
                 throw vm.error(
                     .refused, "No other node can take \(name): " + (rejections.isEmpty ? reason : rejections.joined(separator: " ")))

@@ -106,6 +106,7 @@ extension VMStatus {
         status.uncommittedFailover = inLog?.uncommittedFailover
         if let state { status.replication = inLog?.replication.map { ReplicationSummary($0, in: state) } }
         (status.policy, status.planned) = (inLog?.policy, inLog?.planned)
+        status.startupMemoryMiB = inLog?.startDefinition.hasDynamicMemory == true ? inLog?.startupMiB : nil
         (status.savedAt, status.isPausedByUser) = (inLog?.savedState?.savedAt.date, inLog?.isPaused)
         status.policyRevision = state?.revision(of: .policy(vm: machine.name))
         status.ownerState = inLog.flatMap { state?.nodes[$0.owner]?.state }.flatMap { [.isolated, .down].contains($0) ? $0 : nil }

@@ -92,6 +92,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case changeOwner(change: OwnerChange)
     /// Rejected unless `epoch` is the VM's. From level 22 on.
     case changeStart(machine: VMName, epoch: UInt64, change: StartChange)
+    /// Records whether the balloon of a VM works. Rejected unless `epoch` is the VM's. From level 25 on.
+    case recordBalloon(machine: VMName, epoch: UInt64, report: BalloonReport)
     /// What a node found when it compared its QEMUs with the log.
     case recordReconciliation(node: NodeID, findings: [ReconciliationFinding])
     /// From level 2 on.
@@ -207,6 +209,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .nodeUpdated, .endUpdate: 5
         case .setMemoryPromise: 6
         case .setInitiatorPorts, .changeStart: ClusterState.outcomeLevel
+        case .recordBalloon: ClusterState.dynamicMemoryLevel
         case .recordProtection: ClusterState.protectionLevel
         case .changeAcknowledgments: ClusterState.consoleLevel
         case .changeRehearsals, .changeReplication(_, .createTest(_, rehearsal: .some)): ClusterState.recoveryLevel

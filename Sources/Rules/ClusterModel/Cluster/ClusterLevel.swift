@@ -69,6 +69,8 @@ extension ClusterState {
     public static let encryptionLevel = 24
     /// From this level on, VMs can have firewall rules.
     public static let firewallLevel = 25
+    /// From this level on, VMs can have dynamic memory.
+    public static let dynamicMemoryLevel = 25
     /// From this level on, a node can report a precise watchdog.
     public static let preciseWatchdogLevel = 25
     /// How many extents a volume of this cluster can hold.

@@ -52,6 +52,8 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     public var uncommittedFailover: UncommittedFailover?
     /// The VM generation ID, which tells the guest that it was rolled back or copied (decision 0074); nil below level 19.
     public var generationID: UUID?
+    /// Set while the balloon of the guest is known to work (decision 0125). From level 25 on.
+    public var balloon: BalloonRecord?
 
     /// The point from which a name refers to a VM. Earlier events and tasks with that name are about another VM.
     public struct Naming: Hashable, Sendable, Codable {

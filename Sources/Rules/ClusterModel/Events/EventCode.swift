@@ -109,6 +109,8 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case vmResumed = "vm-resumed"
     case vmRestarted = "vm-restarted"
     case vmReset = "vm-reset"
+    case balloonVerified = "balloon-verified"
+    case balloonFailed = "balloon-failed"
     case vmSaved = "vm-saved"
     case vmStateRestored = "vm-state-restored"
     case vmStateDiscarded = "vm-state-discarded"
@@ -184,6 +186,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
             .noted
         case .ruleSetConfigured, .ruleSetRemoved: .noted
         case .memoryOvercommitSet: .memoryChanged
+        case .balloonVerified, .balloonFailed: .noted
         case .shareSet, .shareRemoved, .nodePartlyFenced: .noted
         case .rehearsalScheduled, .rehearsalRemoved, .rehearsalStarted, .rehearsalPassed, .rehearsalFailed, .rehearsalAborted,
             .rehearsalOverdue:

@@ -25,6 +25,7 @@ extension ProtectionProblem.Kind {
         case .backup: "recent backup of"
         case .replica: "recent replica of"
         case .firewall: "firewall of"
+        case .memory: "memory of"
         }
     }
 }

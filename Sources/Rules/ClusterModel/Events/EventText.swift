@@ -150,6 +150,8 @@ struct EventText {
         case .vmResumed: "\(f.vm) was resumed."
         case .vmRestarted: "\(f.vm) was restarted on \(f.node)."
         case .vmReset: "\(f.vm) was reset."
+        case .balloonVerified: "The memory balloon of \(f.vm) works. The VM can start with \(f.startupMiB) MiB."
+        case .balloonFailed: "The memory balloon of \(f.vm) does not work. A start or failover needs its full memory."
         case .vmSaved: "\(f.vm) was saved on \(f.node)."
         case .vmStateRestored: "\(f.vm) continued from its saved state on \(f.node)."
         case .vmStateDiscarded: "The saved state of \(f.vm) was discarded."

@@ -20,6 +20,8 @@ public struct MemoryImage: Hashable, Sendable, Codable {
     public var hotAdded: HotAddedResources?
     /// True if the guest has enlarged ``VirtioQueues``. It is recorded from ``ClusterState/outcomeLevel``.
     public var hasEnlargedQueues: Bool?
+    /// The assigned size of a guest with dynamic memory; nil for its maximum. From level 25 on.
+    public var assignedMiB: Int?
 
     /// Describes a complete image.
     public init(

@@ -9,6 +9,10 @@ public struct VMDefinition: Hashable, Sendable, Codable {
     public var id: UUID
     public var memoryMiB: Int
     public var vcpus: Int
+    /// The size down to which the node can reclaim memory; nil disables dynamic memory. From level 25 on.
+    public var minMemoryMiB: Int?
+    /// Which VMs keep their memory when the node lacks it; nil for normal. Only with ``minMemoryMiB``.
+    public var memoryPriority: MachinePolicy.Priority?
     /// The size up to which memory can be added while the VM runs; nil disables that. From level 21 on.
     public var maxMemoryMiB: Int?
     /// The number up to which vCPUs can be added while the VM runs; nil disables that. From level 21 on.

@@ -184,6 +184,10 @@ public struct VMStatus: Hashable, Sendable, Codable {
     public var guest: GuestInfo?
     /// Shutdown and thaw requests that the guest has not completed.
     public var guestRequests: GuestRequests?
+    /// Memory of a running VM that has a minimum. Otherwise absent.
+    public var dynamicMemory: DynamicMemoryStatus?
+    /// Smallest memory size with which the next start or failover can run a VM that has a minimum. Otherwise absent.
+    public var startupMemoryMiB: Int?
     /// Reason for the current state.
     public var note: String?
     /// High availability policy. Absent for the default policy, or if unknown.

@@ -25,6 +25,10 @@ public struct NodeConfiguration: Hashable, Sendable, Codable {
     public var acceleration: AccelerationSetting?
     /// See ``NodeSettings/vhostNet``; nil for true.
     public var vhostNet: Bool?
+    /// See ``NodeSettings/vmMemory``.
+    public var vmMemory: MemorySize?
+    /// See ``NodeSettings/memoryLimits``; nil for true.
+    public var memoryLimits: Bool?
 
     public init(
         cluster: String, node: NodeName, nodes: [NodeAddress], apiPort: Int = 7060, san: SANConfiguration?,

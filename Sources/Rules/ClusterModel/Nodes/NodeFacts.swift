@@ -51,6 +51,8 @@ public struct NodeFacts: Hashable, Sendable, Codable {
     public var missingPackages: [HostPackage]?
     /// Memory committed to the running VMs, including QEMU overhead. Absent from older versions.
     public var memoryPromisedMiB: Int?
+    /// Memory that the node can reclaim from VMs with dynamic memory, in addition to `memoryAvailableMiB`. Absent without such VMs.
+    public var memoryReclaimableMiB: Int?
     /// Status of the VM networks on the node, by network name. Absent from older versions.
     public var networks: [String: NetworkReach]?
     /// Why KVM does not work on a node that requires it. Such a node accepts no VMs.
@@ -98,6 +100,12 @@ public struct NodeFacts: Hashable, Sendable, Codable {
         self.isCompared = isCompared
         self.layouts = layouts
     }
+
+    /// The memory that a new VM can get: the free memory and the reclaimable memory.
+    public var memoryCapacityMiB: Int { memoryAvailableMiB + (memoryReclaimableMiB ?? 0) }
+
+    /// The adjective for ``memoryCapacityMiB`` in a message.
+    public var memoryCapacityAdjective: String { memoryReclaimableMiB ?? 0 > 0 ? "free or reclaimable" : "free" }
 
     /// Why an adapter cannot be plugged in here, after the name of the node; nil when it can.
     public func lack(for adapter: VMInterface) -> String? {

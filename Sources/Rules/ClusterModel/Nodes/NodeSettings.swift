@@ -25,6 +25,10 @@ public struct NodeSettings: Hashable, Sendable, Codable {
     public var acceleration = AccelerationSetting.auto
     /// Whether VMs under KVM use vhost-net where the host provides it.
     public var vhostNet = true
+    /// The most memory that the node commits to VMs; nil for all memory except the host's reserve.
+    public var vmMemory: MemorySize?
+    /// Whether the kernel enforces the assigned size of VMs with dynamic memory.
+    public var memoryLimits = true
 
     public init(node: NodeName, addresses: LocalAddresses, san: SANConfiguration?) {
         self.node = node
@@ -49,6 +53,8 @@ public struct NodeSettings: Hashable, Sendable, Codable {
         console = try container.decodeIfPresent(ConsoleSettings.self, forKey: .console) ?? console
         acceleration = try container.decodeIfPresent(AccelerationSetting.self, forKey: .acceleration) ?? acceleration
         vhostNet = try container.decodeIfPresent(Bool.self, forKey: .vhostNet) ?? vhostNet
+        vmMemory = try container.decodeIfPresent(MemorySize.self, forKey: .vmMemory)
+        memoryLimits = try container.decodeIfPresent(Bool.self, forKey: .memoryLimits) ?? memoryLimits
     }
 
     /// What the node service is given once it is known which cluster this node belongs to.
@@ -63,6 +69,7 @@ public struct NodeSettings: Hashable, Sendable, Codable {
             cluster: cluster, node: node, nodes: nodes, apiPort: apiPort, san: san, directories: directories, machineUser: machineUser,
             machineIDs: machineIDs, outgoingMigrations: outgoingMigrations, incomingMigrations: incomingMigrations)
         (configuration.acceleration, configuration.vhostNet) = (acceleration, vhostNet)
+        (configuration.vmMemory, configuration.memoryLimits) = (vmMemory, memoryLimits)
         configuration.migrationConnections = migrationConnections
         return configuration
     }

@@ -38,7 +38,14 @@ package enum VMSettings {
             "Whether the VM is a template. A template cannot start. Only its name, description, tags and cloud-init settings can change."),
         .init(
             "memory", "Memory", .value(\.memoryMiB, .mebibytes), json: "memoryMiB",
-            required: "Specify a size such as \"512 MiB\" or \"4 GiB\".", applies: .ifPossible, "Memory size."),
+            required: "Specify a size such as \"512 MiB\" or \"4 GiB\".", applies: .ifPossible,
+            "Memory size. With minMemory, it is the most that the guest can use."),
+        .init(
+            "minMemory", "Minimum memory", .optional(\.minMemoryMiB, .mebibytes), json: "minMemoryMiB", level: 25, applies: .ifPossible,
+            "Enables dynamic memory: a node that lacks memory can shrink the guest to this size. Adding or removing it needs a restart."),
+        .init(
+            "memoryPriority", "Memory priority", .optional(\.memoryPriority, .choice("valid priority"), nilMeans: .normal), level: 25,
+            applies: .ifPossible, "With minMemory: VMs with a lower priority return their memory first."),
         .init("vcpus", "vCPUs", .value(\.vcpus, vcpus), default: "1", applies: .ifPossible, "Number of vCPUs, as cores of one socket."),
         .init(
             "cpu", "CPU model", .value(\.cpuModel, .cpuModel), json: "cpuModel", default: ProcessorLevel.bestModel,

@@ -33,7 +33,7 @@ struct BalancingConstraints {
             return false
         }
         func preference(_ node: NodeFacts) -> Int { policy.preferredOwners.firstIndex(of: node.node) ?? policy.preferredOwners.count }
-        guard preference(destination) <= preference(source), freeMiB >= machine.neededMemory,
+        guard preference(destination) <= preference(source), freeMiB >= machine.machine.definition.memoryMiB,
             policy.possibleOwners.isEmpty || policy.possibleOwners.contains(destination.node),
             destination.connects(machine.machine.definition, leaving: source)
         else { return false }

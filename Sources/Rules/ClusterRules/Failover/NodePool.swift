@@ -41,6 +41,8 @@ struct NodePool {
     /// Whether a VM also needs the memory of QEMU itself. A requested start counts that memory for the VMs that started before it.
     var countsOverhead = false
     private var freeMiB: [Int]
+    /// It adds to the capacity of a node, but not to its rank, because reclaiming shrinks the caches of other guests.
+    private let reclaimableMiB: [Int]
     /// The number of VMs of each group, by node.
     private var groups: [String: [Int]] = [:]
     /// The result of each requirement by node; empty if no node is known to fail it.
@@ -61,6 +63,7 @@ struct NodePool {
         ids = nodes.keys.sorted()
         facts = ids.compactMap { nodes[$0] }
         freeMiB = facts.map(\.memoryAvailableMiB)
+        reclaimableMiB = facts.map { $0.memoryReclaimableMiB ?? 0 }
         for machine in others where machine.policy != nil && machine.desired == .running && !leaving.contains(machine.name) {
             if let index = ids.firstIndex(of: machine.owner) { joinGroups(of: machine, at: index) }
         }
@@ -75,7 +78,7 @@ struct NodePool {
         var scores: [Score] = []
         scores.reserveCapacity(ids.count)
         for index in ids.indices {
-            guard !isRunning || freeMiB[index] >= neededMiB && shortfalls?[index].obstacle == nil,
+            guard !isRunning || freeMiB[index] + reclaimableMiB[index] >= neededMiB && shortfalls?[index].obstacle == nil,
                 policy.possibleOwners.isEmpty || policy.possibleOwners.contains(facts[index].node)
             else { continue }
             scores.append(
@@ -107,12 +110,13 @@ struct NodePool {
         let listed = node == nil ? few : ids.indices.filter { facts[$0].node == node }
         let shortfalls = shortfalls(for: machine)
         var reasons = listed.compactMap { index -> String? in
-            let (name, free) = (facts[index].node, freeMiB[index] - overheadMiB(of: machine))
+            let (name, free) = (facts[index].node, freeMiB[index] + reclaimableMiB[index] - overheadMiB(of: machine))
             if !owners.isEmpty, !owners.contains(name) { return "\(name) is not a possible owner" }
             guard machine.desired == .running else { return nil }
             if let obstacle = shortfalls?[index].obstacle { return obstacle.text }
             guard free < machine.neededMemory else { return nil }
-            return "\(name) has \(max(free, 0)) MiB of free memory, but the VM needs \(machine.neededMemory) MiB"
+            let kind = facts[index].memoryCapacityAdjective
+            return "\(name) has \(max(free, 0)) MiB of \(kind) memory, but the VM needs \(machine.neededMemory) MiB"
         }
         if node == nil, listed.count < ids.count { reasons.append("the other \(ids.count - listed.count) nodes cannot run the VM either") }
         return reasons.joined(separator: "; ") + "."

@@ -55,7 +55,6 @@ extension ClusterState {
 }
 
 extension ClusterMachine {
-    var neededMemory: Int { desired == .running ? machine.definition.memoryMiB : 0 }
     public var rank: Int { (policy?.priority ?? .normal).position }
 }
 

@@ -33,7 +33,8 @@ public struct ForecastCache: Sendable {
 
     private static func isEquivalent(_ new: NodeFacts, _ old: NodeFacts?) -> Bool {
         guard var old, abs(new.memoryAvailableMiB - old.memoryAvailableMiB) < memoryToleranceMiB else { return false }
-        old.memoryAvailableMiB = new.memoryAvailableMiB
+        guard abs(new.memoryCapacityMiB - old.memoryCapacityMiB) < memoryToleranceMiB else { return false }
+        (old.memoryAvailableMiB, old.memoryReclaimableMiB) = (new.memoryAvailableMiB, new.memoryReclaimableMiB)
         for (name, network) in new.networks ?? [:] { old.networks?[name]?.bytesPerSecond = network.bytesPerSecond }
         return old == new
     }

@@ -26,7 +26,8 @@ public struct ProtectionAssessment: Sendable {
         let witness = state.witnessImpact
         let problems =
             nodes.problems + vms.problems + state.backupPlanProblems + state.rehearsalProblems + state.encryptionProblems
-            + state.firewallProblems(conditions: conditions) + state.quorumProblems(impacts + [witness].compactMap(\.self))
+            + state.firewallProblems(conditions: conditions) + state.memoryProblems(conditions: conditions)
+            + state.quorumProblems(impacts + [witness].compactMap(\.self))
         var report = ProtectionReport(
             problems: state.linkingCauses(of: problems, failoverCauses: vms.failoverCauses), machines: vms.machines)
         (report.nodes, report.witness) = (impacts, witness)

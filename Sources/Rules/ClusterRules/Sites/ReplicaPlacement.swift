@@ -42,7 +42,11 @@ extension ClusterState {
         var best: ReplicaPlacement?
         for stopped in copies.isEmpty ? [[]] : [[], copies] {
             var facts = facts
-            for vm in restarted + stopped { facts[vm.owner]?.memoryAvailableMiB += vm.machine.definition.hostMemoryMiB }
+            for vm in restarted + stopped {
+                // A VM with dynamic memory may have only its minimum.
+                let definition = vm.machine.definition
+                facts[vm.owner]?.memoryAvailableMiB += definition.committedMiB(assignedMiB: definition.clampedMemory(0))
+            }
             for prefersOwners in [true, false] where best?.problems.isEmpty != true {
                 var packer = ReplicaPacker(for: ordered, in: self, facts: facts, space: space, prefersOwners: prefersOwners)
                 var placement = packer.place(groupedByHostOnlyNetwork(ordered))
@@ -169,7 +173,7 @@ extension ClusterMachine {
     /// The VM with the requirements that it has once it runs. The promotion of a replica discards its pending changes.
     fileprivate var afterFailover: ClusterMachine {
         var vm = isStandby ? self : starting
-        (vm.desired, vm.planned) = (.running, nil)
+        (vm.desired, vm.planned, vm.balloon) = (.running, nil, nil)
         return vm
     }
 }

@@ -106,11 +106,3 @@ extension ClusterMachine {
         return vm
     }
 }
-
-extension VMDefinition {
-    /// The memory of the guest and of QEMU: its own data, the page tables, and up to 1 GiB of L2 cache for each thin disk.
-    public var hostMemoryMiB: Int {
-        let caches: UInt64 = disks.filter { $0.isThin == true }.reduce(0) { $0 + min($1.byteCount / 8_192, 1 << 30) }
-        return memoryMiB + memoryMiB / 256 + 64 + Int(caches >> 20)
-    }
-}

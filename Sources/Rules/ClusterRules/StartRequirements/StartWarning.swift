@@ -25,7 +25,8 @@ public struct StartWarning: Sendable {
     /// - Parameters:
     ///   - definition: A valid definition.
     ///   - needsFreeMemory: False for a template, and for a running VM, whose memory the nodes already count as used.
-    public func text(for definition: VMDefinition, needsFreeMemory: Bool) -> String? {
+    ///   - startupMiB: The ``ClusterMachine/startupMiB`` of an existing VM.
+    public func text(for definition: VMDefinition, needsFreeMemory: Bool, startupMiB: Int? = nil) -> String? {
         if let text = text(memoryMiB: definition.memoryMiB) { return text }
         var requirements: [StartRequirement] = [.machineType(definition.machineType)]
         // The node resolves other model names, such as `best`, or rejects them.
@@ -37,12 +38,13 @@ public struct StartWarning: Sendable {
 
         let check = StartCheck(among: nodes)
         let obstacles = nodes.map { node in check.unmet(requirements, on: node).first { $0.severity == .blocking }?.text }
-        guard let freeMiB = zip(nodes, obstacles).filter({ $0.1 == nil }).map(\.0.memoryAvailableMiB).max() else {
+        guard let freeMiB = zip(nodes, obstacles).filter({ $0.1 == nil }).map(\.0.memoryCapacityMiB).max() else {
             let reasons = obstacles.compactMap(\.self).prefix(3).joined(separator: "; ")
             return nodes.isEmpty ? nil : "\(subject) can start this VM: \(reasons). Change the VM, or add what is missing to a node."
         }
-        guard needsFreeMemory, freeMiB < definition.memoryMiB else { return nil }
-        return "\(subject) can start this VM at the moment. It needs \(Self.size(definition.memoryMiB)) of memory, but at most "
+        let neededMiB = definition.requiredMemoryMiB(assignedMiB: startupMiB)
+        guard needsFreeMemory, freeMiB < neededMiB else { return nil }
+        return "\(subject) can start this VM at the moment. It needs \(Self.size(neededMiB)) of memory, but at most "
             + "\(Self.roundedSize(freeMiB)) is free on a suitable node. Reduce the memory of the VM, or stop other VMs."
     }
 

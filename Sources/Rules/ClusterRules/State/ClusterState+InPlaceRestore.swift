@@ -55,7 +55,7 @@ extension ClusterState {
         if hasLevel(Self.consoleLevel) { deleted.isReplacedByRestore = true }
         deletedMachines = (deletedMachines ?? []) + [deleted]
         var new = old
-        (new.machine, new.planned, new.savedState, new.snapshots) = (restored, nil, nil, nil)
+        (new.machine, new.planned, new.savedState, new.snapshots, new.balloon) = (restored, nil, nil, nil, nil)
         machines[name] = new
         machines[staging.name] = nil
         leaseExtents(of: old, keeping: restored.allExtents, at: place)

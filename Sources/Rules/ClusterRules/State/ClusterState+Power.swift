@@ -76,7 +76,7 @@ extension ClusterMachine {
             let definition = machine.definition.withHotAdded(memory?.hotAdded)
             savedState = memory?.changedHardware(in: definition).isEmpty == true ? memory : nil
             if savedState != nil { machine.definition = definition }
-            isPaused = nil
+            (isPaused, balloon) = (nil, nil)
             return .vmReverted
         }
     }

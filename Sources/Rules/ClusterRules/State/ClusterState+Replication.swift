@@ -8,7 +8,8 @@ extension ClusterState {
         var vm = old
         let code = try apply(change, to: &vm)
         trackInterruption(of: &vm, since: old.replication)
-        if vm.replication?.role.mayRun == false { (vm.desired, vm.isPaused, vm.savedState) = (.stopped, nil, nil) }
+        if vm.replication?.role.mayRun == false { (vm.desired, vm.isPaused, vm.savedState, vm.balloon) = (.stopped, nil, nil, nil) }
+        if case .switchPoint = change { vm.balloon = nil }
         if old.replication?.role == .primary, vm.isStandby { vm.demotions = (vm.demotions ?? 0) + 1 }
         machines[vm.name] = vm
         if old.replication?.role == .replica, !vm.isStandby { recordArrival(of: vm) }

@@ -111,6 +111,7 @@ struct LegacyEventText {
         case .volumeEncryptionSet, .encryptionKeyAdded, .encryptionKeyRemoved: code.rawValue
         case .ruleSetConfigured, .ruleSetRemoved: code.rawValue
         case .nodePartlyFenced: code.rawValue
+        case .balloonVerified, .balloonFailed: code.rawValue
         case .failoverPointChanged, .failoverCommitted: code.rawValue
         case .vmFailoverStarted, .vmStartFailed, .vmStartBlocked: code.rawValue
         case .siteTokenCreated, .sitePaired, .siteChanged, .siteRemoved, .siteRevoked, .siteKeyAccepted: code.rawValue

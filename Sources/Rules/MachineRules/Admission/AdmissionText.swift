@@ -17,6 +17,7 @@ extension VMOperation {
         case .delete: "being deleted"
         case .create: "being created"
         case .growDisk: "running out of space on a thin disk"
+        case .resizeMemory: "being resized"
         case .reconcile, .step: "being reconciled"
         }
     }

@@ -97,6 +97,14 @@ extension VMOperation {
             // The new location has only the space that the disk had when the copy began.
             case .diskMove, .conversion: .cancel
             }
+        case .resizeMemory:
+            switch activity {
+            case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .liveRestore, .standby, .interruptedRevert, .template,
+                .importing:
+                .run
+            // Memory images and migrations record the assigned size.
+            case .shortOperation, .creation, .saving, .migration, .siteMove, .handover: .wait
+            }
         case .restartAfterCrash:
             switch activity {
             case .siteMove, .liveRestore: .run

@@ -11,6 +11,8 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
 
     // Work of the node.
     case create, replicate, growDisk, restartAfterCrash
+    /// Changes the assigned size of a VM with dynamic memory.
+    case resizeMemory
     /// Migrates the VM off a node that is drained for maintenance.
     case drain
     /// Migrates a guest that is paused by I/O errors.
@@ -28,6 +30,7 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
         switch self {
         case .create: .creation
         case .save: .saving
+        case .resizeMemory: .shortOperation
         case .start, .restart, .shutDown, .powerOff, .migrate, .moveToSite, .change, .editTemplate, .snapshot, .clone, .backUp, .moveDisks,
             .convertDisks,
             .delete, .control, .replicate, .growDisk, .restartAfterCrash, .drain, .rescue, .hostShutdown, .clusterShutdown, .failover,
@@ -55,7 +58,7 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
         switch self {
         case .powerOff, .create, .replicate, .growDisk, .restartAfterCrash, .hostShutdown, .clusterShutdown, .failover, .reconcile, .step:
             .nothing
-        case .control: .monitor
+        case .control, .resizeMemory: .monitor
         case .start, .restart, .shutDown, .delete: .process
         case .migrate, .moveToSite, .drain, .rescue, .clone, .backUp, .moveDisks, .convertDisks, .replaceQEMU: .disks
         case .save, .change, .editTemplate, .snapshot: .diskContent
@@ -65,7 +68,7 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
     /// Whether the operation goes to the front of the queue.
     public var isUrgent: Bool { admission(during: .shortOperation) == .cancel }
     /// Whether the node repeats the operation all the time, so that the VM does not count as busy.
-    public var isPeriodic: Bool { self == .reconcile || self == .replicate }
+    public var isPeriodic: Bool { self == .reconcile || self == .replicate || self == .resizeMemory }
     /// Whether the operation begins a migration to another node or site.
     public var beginsMigration: Bool { [.migrate, .moveToSite, .drain, .rescue].contains(self) }
 }

@@ -1,8 +1,8 @@
 /// Whether the operating systems of the nodes are alike and set up to carry a cluster.
 public enum SystemCatalogue {
     public static let tests = [
-        architecture, versions, modules, limits, timeSynchronization, securityModules, memoryPolicy, watchdog, services, ports, users,
-        permissions, entropy, certificates, crashDumps, space,
+        architecture, versions, modules, limits, timeSynchronization, securityModules, memoryPolicy, dynamicMemory, watchdog, services,
+        ports, users, permissions, entropy, certificates, crashDumps, space,
     ]
 
     public static let architecture = test(
@@ -28,6 +28,9 @@ public enum SystemCatalogue {
     public static let memoryPolicy = test(
         "memory-policy", "Swap and overcommit", proves: "The kernel does not unexpectedly deny or swap out guest memory.",
         cure: "Set vm.overcommit_memory and vm.swappiness in /etc/sysctl.d/ to the same values on all nodes.")
+    public static let dynamicMemory = test(
+        "dynamic-memory", "Dynamic memory", proves: "The kernel can limit the memory of a VM that has dynamic memory.",
+        cure: "Boot the host with systemd and the cgroup v2 memory controller, and remove memoryLimits: false from node.yaml.")
     public static let watchdog = test(
         "watchdog", "Watchdog", proves: "A watchdog resets a node that hangs.",
         cure: "Load the hardware watchdog driver or softdog, and enable it in systemd with RuntimeWatchdogSec=10.")
