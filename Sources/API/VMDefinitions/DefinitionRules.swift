@@ -28,6 +28,8 @@ public enum DefinitionRules {
     public static let maximumCommandLineLength = 2_047
     /// `PATH_MAX - 1` (linux/limits.h).
     public static let maximumPathLength = 4_095
+    /// The lower limit of `minMemory`.
+    public static let smallestMinMemoryMiB = 128
     public static let maximumTags = 16
     /// Every node keeps it in memory, and each look at the machines has it.
     public static let maximumDescriptionLength = 1_000
@@ -51,6 +53,7 @@ public enum DefinitionRules {
         found.add("memory", memoryProblem(definition.memoryMiB))
         found.add("vcpus", vcpus.contains(definition.vcpus) ? nil : "\(definition.vcpus) vCPUs is out of range. Use 1 to 240.")
         maximumProblems(definition, into: &found)
+        found.add("minMemory", minimumMemoryProblem(definition))
         found.add("cpu", cpuProblem(definition.cpuModel))
         let features = definition.cpuFeatures ?? []
         if features.count > maximumFeatures {
@@ -101,6 +104,16 @@ public enum DefinitionRules {
 
     private static func memoryProblem(_ memory: Int) -> String? {
         memoryMiB.contains(memory) ? nil : "\(memory) MiB of memory is out of range. Use 16 MiB to 4 TiB."
+    }
+
+    private static func minimumMemoryProblem(_ definition: VMDefinition) -> String? {
+        guard let size = definition.minMemoryMiB else { return nil }
+        if size < smallestMinMemoryMiB { return "\(size) MiB is too small. Use at least \(smallestMinMemoryMiB) MiB." }
+        if size > definition.memoryMiB {
+            return "\(size) MiB is more than the memory of \(definition.memoryMiB) MiB. Reduce minMemory, or raise memory."
+        }
+        return definition.hasSharedMemory == true
+            ? "cannot be combined with sharedMemory, because a migration allocates all shared memory. Set sharedMemory to no." : nil
     }
 
     private static func maximumProblems(_ definition: VMDefinition, into found: inout Findings) {

@@ -39,6 +39,7 @@ extension DeployRequest {
         base.description = nil
         base.memoryMiB = memoryMiB ?? template.memoryMiB
         base.vcpus = vcpus ?? template.vcpus
+        if let minimum = base.minMemoryMiB, minimum > base.memoryMiB { base.minMemoryMiB = nil }
         if let maximum = base.maxMemoryMiB, maximum < base.memoryMiB { base.maxMemoryMiB = nil }
         if let maximum = base.maxVCPUs, maximum < base.vcpus { base.maxVCPUs = nil }
         if let tags { base.tags = tags.isEmpty ? nil : tags }

@@ -49,8 +49,8 @@ extension MachinePart {
     nonisolated func requireCluster(forHardwareOf definition: VMDefinition) throws(APIError) {
         guard definition.level >= ClusterState.hardwareLevel else { return }
         let message =
-            "A fixed list of nodes does not support disk buses, adapter models, network boot, templates, hot-add, secureBoot, tpm "
-            + "or firewall settings. Omit these settings, or create a cluster: apus cluster create NAME"
+            "A fixed list of nodes does not support disk buses, adapter models, network boot, templates, hot-add, secureBoot, tpm, "
+            + "dynamic memory or firewall settings. Omit these settings, or create a cluster: apus cluster create NAME"
         try registry.requireReplication(or: error(.invalid, message))
     }
 

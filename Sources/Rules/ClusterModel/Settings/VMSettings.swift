@@ -45,7 +45,7 @@ package enum VMSettings {
             "Enables dynamic memory: a node that lacks memory can shrink the guest to this size. Adding or removing it needs a restart."),
         .init(
             "memoryPriority", "Memory priority", .optional(\.memoryPriority, .choice("valid priority"), nilMeans: .normal), level: 25,
-            applies: .ifPossible, "With minMemory: VMs with a lower priority return their memory first."),
+            applies: .immediately, "Which VMs keep their memory when a node lacks it. It has no effect without minMemory."),
         .init("vcpus", "vCPUs", .value(\.vcpus, vcpus), default: "1", applies: .ifPossible, "Number of vCPUs, as cores of one socket."),
         .init(
             "cpu", "CPU model", .value(\.cpuModel, .cpuModel), json: "cpuModel", default: ProcessorLevel.bestModel,

@@ -24,10 +24,10 @@ public struct DefinitionChange: Hashable, Sendable {
         var now = current
         if !isSaved { now.hotAdd(memoryMiB: wanted.memoryMiB, vcpus: wanted.vcpus, guestMemoryMiB: guestMemoryMiB) }
         for setting in VMSettings.vm where setting.applies == .immediately { setting.storage.copy(&now, wanted) }
-        // QEMU is started differently for dynamic memory, so only its values can change.
-        if current.hasDynamicMemory, let minimum = wanted.minMemoryMiB {
-            now.memoryPriority = wanted.memoryPriority
-            if minimum <= now.memoryMiB { now.minMemoryMiB = minimum }
+        // QEMU is started differently for dynamic memory, so only the value of the minimum can change.
+        if current.hasDynamicMemory {
+            now.hasSharedMemory = current.hasSharedMemory
+            if let minimum = wanted.minMemoryMiB, minimum <= now.memoryMiB { now.minMemoryMiB = minimum }
         }
         if now.cdroms?.count == wanted.cdroms?.count { now.cdroms = wanted.cdroms }
         now.disks = Self.merge(
