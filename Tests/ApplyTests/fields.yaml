@@ -19,6 +19,7 @@
 --- {name: vm, memory: 64M, disks: [{name: a}], pciLayout: bridge}
 --- {name: vm, memory: 64M, disks: [{name: a}], pciLayout: root-ports}
 --- {name: vm, memory: 64M, disks: [{name: a}], maxMemory: 1G, maxVcpus: 4}
+--- {name: vm, memory: 256M, disks: [{name: a}], minMemory: 128M, memoryPriority: high}
 --- {name: vm, memory: 64M, disks: [{name: a}], cpu: best, cpuFeatures: [rdtscp], firmware: uefi, guest: windows}
 --- {name: vm, memory: 64M, disks: [{name: a}], firmware: {kernel: /boot/k, initrd: /boot/i, commandLine: quiet}}
 --- {name: vm, memory: 64M, disks: [{name: a}], vnc: true, onCrash: stop, clock: local, backupFreeze: false, resetConnections: false, sharedMemory: true}

@@ -41,9 +41,10 @@ struct ForecastSimulationTests {
     }
 
     private func compare(
-        seed: UInt64, defect: Defect? = nil, hasNFS: Bool = false
+        seed: UInt64, defect: Defect? = nil, hasNFS: Bool = false, hasDynamicMemory: Bool = false
     ) async throws -> (forecasts: [VMForecast], errors: [String]) {
         var cluster = DegradedCluster(seed: seed, hasNFS: hasNFS)
+        if hasDynamicMemory { cluster.addDynamicMemory() }
         let ids = cluster.hosts.keys.sorted()
         let victim = ids[cluster.random.below(ids.count)]
         var (state, facts) = (cluster.state, [NodeID: NodeFacts]())
@@ -96,6 +97,18 @@ struct ForecastSimulationTests {
             unfenced += result.forecasts.count { $0.cause == .fencing && $0.reason?.contains("NFS") == true }
         }
         #expect(restarted > 100 && unfenced > 50, "\(restarted) VMs restarted, and \(unfenced) lacked a fence")
+    }
+
+    @Test("Every forecast also comes true with dynamic memory")
+    func matchesWithDynamicMemory() async throws {
+        var (restarted, unplaced) = (0, 0)
+        for seed in Self.seeds.prefix(200) {
+            let result = try await compare(seed: seed, hasDynamicMemory: true)
+            #expect(result.errors == [], "seed \(seed)")
+            restarted += result.forecasts.count { $0.outcome == .restarts }
+            unplaced += result.forecasts.count { $0.cause == .capacity }
+        }
+        #expect(restarted > 100 && unplaced > 10, "\(restarted) VMs restarted, and \(unplaced) lacked memory")
     }
 
     @Test("The comparison detects a defect", arguments: Defect.allCases)

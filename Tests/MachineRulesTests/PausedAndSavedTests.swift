@@ -28,6 +28,16 @@ struct PausedAndSavedTests {
         }
     }
 
+    @Test("A guest that lacks memory stays paused, also when quorum returns", arguments: [false, true])
+    func lacksMemory(isHeld: Bool) {
+        var life = life(.paused, isSaved: false)
+        life.log?.machine?.isPaused = nil
+        life.isHeldForQuorum = isHeld
+        #expect(life.next == .resume)
+        life.lacksMemory = true
+        #expect(life.next == .care)
+    }
+
     @Test("An interrupted pause or restart is completed") func interrupted() {
         #expect(life(.running, isSaved: false).next == .pause)
         var life = MachineLife(log: nil, record: .here(epoch: 1), qemu: .shutdown)

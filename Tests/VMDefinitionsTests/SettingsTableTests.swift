@@ -36,7 +36,6 @@ struct SettingsTableTests {
         vnc: false
         onCrash: restart
         backupFreeze: false
-        sharedMemory: true
         cloudInit:
           user: ops
           userData: |
@@ -44,7 +43,7 @@ struct SettingsTableTests {
 
         """
     /// Each setting that is not a choice must accept one of these values.
-    private static let values = "yes no 4 500 4GiB 50MiB/s 2Gbit/s aes,pcid root,pxe 192.0.2.0/24 pc-q35-8.0 null a:#\"b".split(
+    private static let values = "yes no 4 500 512MiB 4GiB 50MiB/s 2Gbit/s aes,pcid root,pxe 192.0.2.0/24 pc-q35-8.0 null a:#\"b".split(
         separator: " ")
 
     @Test("Every stored property has an entry")

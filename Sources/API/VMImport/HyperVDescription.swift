@@ -45,6 +45,22 @@ struct HyperVDescription {
         return state.contains("saved") || ["hibernated", "6", "32779", "32783"].contains(state)
     }
 
+    private func readDynamicMemory(into draft: inout MachineDraft) {
+        guard let flag = root["DynamicMemoryEnabled"], flag.flag == true else { return }
+        flag.take()
+        func size(_ key: String) -> Int? { root[key]?.take { UInt64($0) }.map { Int($0 >> 20) } }
+        let startup = Int(clamping: draft.memoryMiB ?? 0)
+        var memory = MachineDraft.DynamicMemory(minimumMiB: size("MemoryMinimum") ?? startup, maximumMiB: size("MemoryMaximum") ?? 1 << 20)
+        // 1 TiB is the default of Hyper-V. Apus needs the maximum for the first start.
+        if memory.maximumMiB == 1 << 20 {
+            memory.maximumMiB = max(startup, size("MemoryAssigned") ?? 0)
+            memory.remark =
+                "Dynamic Memory has no specific maximum in the source, so the VM gets at most \(memory.maximumMiB) MiB, its startup or "
+                + "assigned memory. To allow more, raise the setting memory after the import."
+        }
+        draft.dynamicMemory = memory
+    }
+
     /// Says of a machine what its disks do not.
     func apply(to draft: inout MachineDraft) {
         draft.source = (root, Self.catalog)
@@ -56,14 +72,7 @@ struct HyperVDescription {
             draft.firmware = generation == "2" ? .uefi : .bios
             draft.firmwareGuess = nil
         }
-        if let memory = root["DynamicMemoryEnabled"], memory.flag == true {
-            draft.report(
-                .changed,
-                """
-                Dynamic Memory is not imported. The VM gets a fixed amount, its startup memory (MemoryStartup). To set another size: \
-                --memory 8GiB
-                """, memory)
-        }
+        readDynamicMemory(into: &draft)
         addAdapters(to: &draft)
         let media = root.all("DVDDrives").compactMap { $0["Path"]?.value }
         if !media.isEmpty {

@@ -34,6 +34,8 @@ struct MachineDraft {
     var name: String
     var id: UUID?
     var memoryMiB: UInt64?
+    /// It replaces ``memoryMiB`` if it is carried over.
+    var dynamicMemory: DynamicMemory?
     /// How to find out the memory where the source does not say it: a sentence.
     var memoryHint = "Specify the size: --memory 4GiB"
     var vcpus = 1
@@ -156,6 +158,7 @@ struct MachineDraft {
         for index in definition.disks.indices where choices.isThin { definition.disks[index].isThin = true }
         definition.isEncrypted = choices.isEncrypted ? true : nil
         definition.cloudInit = allowedCloudInit(definition, &notes)
+        selectDynamicMemory(for: &definition, choices, &notes)
         selectSecurity(for: &definition, choices, &notes)
         selectBootOrder(for: &definition, choices, &notes)
         if DefinitionRules.problems(in: definition, mayLackSizes: true).contains(where: { $0.field == "cpu" }) {

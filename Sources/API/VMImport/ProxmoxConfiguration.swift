@@ -43,6 +43,7 @@ enum ProxmoxConfiguration {
         draft.id = options.expand("smbios1")?["uuid"]?.take { UUID(uuidString: $0) }
         // 512 MiB, one core and BIOS are what Proxmox takes where nothing is said.
         draft.memoryMiB = options.expand("memory", first: "current").map { $0["current"]?.take { UInt64($0) } } ?? 512
+        readDynamicMemory(root, &draft)
         readProcessors(options, &draft)
         draft.readMachineType(options.expand("machine", first: "type")?["type"])
         if root["bios"]?.take(oneOf: "ovmf", "seabios") == "ovmf" {
@@ -309,6 +310,16 @@ enum ProxmoxConfiguration {
         if !snapshots.isEmpty {
             draft.report(.dropped, "Snapshots are not imported: \(Remarks.list(snapshots)). Only the current state is imported.")
         }
+    }
+
+    /// `balloon` is the minimum. Proxmox VE does not resize a VM if that value or `shares` is 0.
+    private static func readDynamicMemory(_ root: SourceSetting, _ draft: inout MachineDraft) {
+        let (maximum, shares) = (Int(clamping: draft.memoryMiB ?? 0), root["shares"]?.value.flatMap { Int($0) })
+        guard let minimum = root["balloon"]?.value.flatMap({ Int($0) }), minimum > 0, minimum < maximum, shares != 0 else { return }
+        root["balloon"]?.take()
+        if shares != nil { root["shares"]?.take() }
+        let priority: MachinePolicy.Priority? = shares.flatMap { $0 == 1_000 ? nil : $0 > 1_000 ? .high : .low }
+        draft.dynamicMemory = MachineDraft.DynamicMemory(minimumMiB: minimum, maximumMiB: maximum, priority: priority)
     }
 
     /// `net` of `net0`.

@@ -59,6 +59,7 @@ struct EventCodeTests {
         events += try PendingStartTests.events() + AcknowledgmentTests.events()
         events += try ShareTests.events() + NFSRulesTests.events()
         events += try EncryptionRulesTests.events()
+        events += try DynamicMemoryRulesTests.events()
         events += try DirectoryUserTests.events()
         events += try FirewallStateTests.events()
         // A cluster is created at level 1.

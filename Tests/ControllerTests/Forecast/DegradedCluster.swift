@@ -7,6 +7,7 @@ import TestSupport
 struct DegradedCluster {
     struct Host {
         var freeMiB: Int
+        var reclaimableMiB = 0
         var disconnected: Set<DiskID> = []
         /// Volumes that are connected, but do not respond.
         var hanging: Set<DiskID> = []
@@ -94,6 +95,22 @@ struct DegradedCluster {
         state.machines[vm.name] = vm
     }
 
+    /// Gives most VMs dynamic memory, and makes most of the free memory of each host reclaimable instead.
+    mutating func addDynamicMemory() {
+        for name in state.machines.keys.sorted() where random.chance(800) {
+            guard var vm = state.machines[name] else { continue }
+            vm.machine.definition.minMemoryMiB = 128
+            vm.planned?.minMemoryMiB = 128
+            let sizeMiB = vm.machine.definition.memoryMiB
+            if random.chance(800) { vm.balloon = BalloonRecord(memoryMiB: sizeMiB, startupMiB: 128 + random.below(sizeMiB / 2)) }
+            state.machines[name] = vm
+        }
+        for (id, host) in hosts {
+            hosts[id]?.freeMiB = host.freeMiB / 8
+            hosts[id]?.reclaimableMiB = host.freeMiB / 2
+        }
+    }
+
     private mutating func degrade(_ node: NodeID) {
         let (disk, fault) = (Self.volumes[random.below(2)], Fault.allCases[random.below(Fault.allCases.count)])
         switch random.below(20) {
@@ -118,6 +135,7 @@ struct DegradedCluster {
             cpuModels: ["Nehalem"], memoryTotalMiB: 32_768, memoryAvailableMiB: host.freeMiB, bridges: has(.bridge, id) ? [] : ["br0"],
             disks: Self.volumes.filter { !host.disconnected.contains($0) }, machinesRunning: 0, acceptsPostCopy: true,
             unlinkedBridges: has(.uplink, id) ? ["br0"] : nil, cpuFeatures: has(.cpuFeature, id) ? [] : ["avx2"])
+        if host.reclaimableMiB > 0 { facts.memoryReclaimableMiB = host.reclaimableMiB }
         if has(.kvm, id) { facts.accelerationProblem = "no device" }
         guard !has(.olderVersion, id) else { return facts }
         if has(.bridgeDown, id) { facts.bridgeFaults = ["br0": BridgeFault(.down)] }
@@ -164,10 +182,15 @@ struct DegradedCluster {
         if vm.machine.ownershipSlot.disk == Self.volumes[0] { fatal.insert(.readOnly) }
         if definition.cpuFeatures != nil { fatal.insert(.cpuFeature) }
         if definition.firmware != .bios { fatal.insert(definition.firmware == .uefi ? .firmware : .kernel) }
+        var neededMiB = definition.memoryMiB
+        if let record = vm.balloon, record.memoryMiB == neededMiB {
+            neededMiB = min(definition.committedMiB(assignedMiB: record.startupMiB), neededMiB)
+        }
         guard let host = hosts[vm.owner], state.nodes[vm.owner]?.presence == .up, vm.desired == .running, definition.onCrash != .stop,
-            host.faults.isDisjoint(with: fatal), host.reaches(vm.machine.ownershipSlot.disk), host.freeMiB >= definition.memoryMiB
+            host.faults.isDisjoint(with: fatal), host.reaches(vm.machine.ownershipSlot.disk),
+            host.freeMiB + host.reclaimableMiB >= neededMiB
         else { return false }
-        hosts[vm.owner]?.freeMiB -= definition.memoryMiB
+        hosts[vm.owner]?.freeMiB -= neededMiB
         return true
     }
 }

@@ -63,6 +63,25 @@ struct WhatIfTests {
         #expect(affected.count > 50 && affected.map(\.destination) == forecast.nodes[ids[0]]?.machines.map(\.destination))
     }
 
+    @Test("With 64 full nodes and 8,000 VMs, reclaimable memory protects exactly the VMs whose balloon works")
+    func largeWithDynamicMemory() throws {
+        var cluster = GeneratedCluster(nodes: 64, machines: 8_000, seed: 1)
+        var facts = cluster.facts
+        for id in facts.keys {
+            facts[id]?.memoryAvailableMiB = 0
+            facts[id]?.memoryReclaimableMiB = 1_000
+        }
+        for (name, var vm) in cluster.state.machines {
+            (vm.machine.definition.minMemoryMiB, vm.policy) = (128, nil)
+            if name.rawValue.hasSuffix("7") { vm.balloon = BalloonRecord(memoryMiB: vm.machine.definition.memoryMiB, startupMiB: 256) }
+            cluster.state.machines[name] = vm
+        }
+        let forecasts = cluster.state.failoverForecast(facts: facts, at: place.time).machines
+        let running = cluster.state.machines.values.filter { $0.desired == .running }
+        #expect(running.count > 7_000)
+        #expect(running.count { (forecasts[$0.name]?.cause == .capacity) != ($0.balloon == nil) } == 0)
+    }
+
     @Test("The best node comes with the criterion that decided")
     func bestNode() throws {
         let cluster = GeneratedCluster(nodes: 3, machines: 1, seed: 1)

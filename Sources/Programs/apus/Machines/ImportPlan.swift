@@ -19,7 +19,7 @@ struct ImportPlan {
             case .kernel(let path, _, _): "kernel \(path)"
             }
         var pairs: [(String, String?)] = [
-            ("VM", definition.name.rawValue), ("From", path), ("Memory", Units.mebibytes(definition.memoryMiB)),
+            ("VM", definition.name.rawValue), ("From", path), ("Memory", DynamicMemoryText.range(of: definition)),
             ("vCPUs", "\(definition.vcpus), \(definition.cpuModel)"), ("Firmware", firmware),
             ("Encryption", definition.isEncrypted == true ? "LUKS" : nil),
         ]

@@ -139,7 +139,9 @@ struct VMCommand: AsyncParsableCommand {
                 ),
                 ("Shared memory", status.sharedMemoryText),
                 ("Virtio queues", status.hasEnlargedQueues == true ? "enlarged; QEMU 11.1 or later requires a stop and a start" : nil),
-                ("Memory", Units.mebibytes(definition.memoryMiB)),
+            ]
+            pairs += DynamicMemoryText.rows(of: status)
+            pairs += [
                 (
                     "vCPUs",
                     "\(definition.vcpus), \(definition.cpuModel)" + (definition.cpuFeatures.map { " with " + abbreviatedList($0) } ?? "")

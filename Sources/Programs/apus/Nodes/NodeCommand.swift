@@ -53,6 +53,11 @@ struct NodeCommand: AsyncParsableCommand {
                     node.isCoordinator ? "coordinator" : nil)
             }
             let problems = nodes.compactMap { node in node.problem.map { "\(node.name): \($0)" } }
+            let reclaimable = nodes.compactMap { node -> String? in
+                guard let size = node.facts?.memoryReclaimableMiB, size > 0 else { return nil }
+                return
+                    "\(node.name): In addition to the free memory, \(Units.mebibytes(size)) can be reclaimed from VMs with dynamic memory."
+            }
             // TCG is slow; why it is used is the first thing an administrator asks.
             let slow = nodes.compactMap { node in
                 node.facts.flatMap { facts in
@@ -67,7 +72,8 @@ struct NodeCommand: AsyncParsableCommand {
             let isolated = nodes.filter { $0.state == .isolated }.map {
                 "\($0.name): Isolated from the cluster. Its VMs keep running. See: apus cluster status"
             }
-            return ([table.text(none: "No node is configured.")] + isolated + quarantined + slow + problems).joined(separator: "\n")
+            return ([table.text(none: "No node is configured.")] + isolated + quarantined + reclaimable + slow + problems).joined(
+                separator: "\n")
         }
     }
 }
