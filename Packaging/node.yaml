@@ -43,6 +43,12 @@ addresses:
 # is faster, but exposes more of the host kernel to guests.
 #vhostNet: true
 
+# The most memory that the node commits to VMs. By default, they can have
+# all memory except a reserve for the host.
+#vmMemory: 48 GiB
+# Whether the kernel limits VMs with dynamic memory to their assigned size.
+#memoryLimits: true
+
 # The host watchdog. If the host has neither quorum nor access to its
 # volumes for this time (10 to 300 seconds), it is reset with all its VMs.
 # Set precise only after you have measured that the device expires on time.

@@ -13,6 +13,9 @@ Test-Case 'A pipeline creates, changes, moves and deletes VMs' {
     $node = (Get-ApusNode | Where-Object Name -ne (Get-ApusVM ps1).Node).Name
     Assert-Match (Move-ApusVM ps1 $node -PassThru | Out-String -Width 200) "ps1 +Stopped +$node +2 +64"
     Assert-Failure not-found 'ps3' { Start-ApusVM ps3 }
+    Set-ApusVM ps2 -MemoryStartupBytes 256MB -MemoryMinimumBytes 128MB -MemoryPriority Low
+    Assert-Failure invalid 'minMemory' { Set-ApusVM ps2 -MemoryStartupBytes 64MB }
+    Set-ApusVM ps2 -MemoryStartupBytes 64MB -MemoryMinimumBytes 0 -MemoryPriority Normal
 
     Remove-ApusVM ps? -WhatIf
     Assert-Equal (Get-ApusVM ps?).Name 'ps1 ps2'

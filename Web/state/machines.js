@@ -44,7 +44,7 @@ export const isIsolated = machine => machine.state === 'unknown' && machine.owne
 export const isMoving = machine => ['migrating', 'incoming'].includes(machine.state)
 
 /** @param {VMStatus[]} machines */
-export const memoryOf = machines => machines.reduce((sum, machine) => sum + machine.machine.definition.memoryMiB, 0)
+export const memoryOf = machines => machines.reduce((sum, machine) => sum + (machine.dynamicMemory?.assignedMiB ?? machine.machine.definition.memoryMiB), 0)
 
 /** @param {VMStatus} machine */
 export const diskBytes = machine => machine.machine.definition.disks.reduce((sum, disk) => sum + disk.byteCount, 0)

@@ -14,6 +14,7 @@ import { afterCrash } from '../words/machine-fields.js'
 import { bandwidth, bytes, listed, percent } from '../words/numbers.js'
 import { drainLabel, readinessLabel } from '../words/policy.js'
 import { roleText } from '../words/replication.js'
+import { DynamicMemory } from './dynamic-memory.js'
 import { Guest } from './guest.js'
 import { System } from './machine-hardware.js'
 import { ProtectionTable } from './protection.js'
@@ -42,6 +43,7 @@ export function MachineSummary({ machine }) {
       h('section',
         h('h2.subhead', 'Availability', mayEdit && h('a', { href: pageOf('machines', name, 'policy') }, 'High availability')),
         h(Availability, { machine, canMove: !hasOneNode(cluster) })),
+      h(DynamicMemory, { machine }),
       isOn(machine) && h(Guest, { guest: machine.guest })),
     machine.machine.hasJournal && machine.replication?.role !== 'replica' && h(KeptPoints, { name }),
     h(RecentEvents, { machine }))

@@ -129,6 +129,8 @@ function Fields({ machine, known, basis, table, isLoading, form, set }) {
   })
   // It has the devices of the form.
   const unedited = changed({ ...form, settings: {} }, basis)
+  const fields = settingFields(table, unedited)
+  const memoryFields = fields.filter(({ key }) => ['minMemory', 'memoryPriority'].includes(key))
   /** @param {string} key @param {string} text */
   const setSetting = (key, text) => {
     const settings = { ...form.settings, [key]: text }
@@ -148,6 +150,9 @@ function Fields({ machine, known, basis, table, isLoading, form, set }) {
       }),
       h(Maximums, { form, set, time: times.hardware })),
     h(WarningList, { warnings: startWarnings }),
+    memoryFields.length > 0 && together(
+      h(Part, { title: 'Dynamic memory' }),
+      h(SettingFields, { fields: memoryFields, form: form.settings, isRunning: isOn(machine), set: setSetting })),
     h(Part, { title: 'Disks', time: times.disks }),
     h(ChangedDisks, { disks: form.disks, known, set: disks => set({ disks }), inUse }),
     h(Part, { title: 'CD-ROM drives', time: times.drives }),
@@ -166,7 +171,7 @@ function Fields({ machine, known, basis, table, isLoading, form, set }) {
     h(BootOrder, { boot: form.boot, devices: bootDevices(form), set: boot => set({ boot }) }),
     h(Part, { title: 'System' }),
     !table && h('p.quiet', isLoading ? 'Loading the settings…' : 'These settings are not available.'),
-    h(SettingFields, { fields: settingFields(table, unedited), form: form.settings, isRunning: isOn(machine), set: setSetting }),
+    h(SettingFields, { fields: fields.filter(field => !memoryFields.includes(field)), form: form.settings, isRunning: isOn(machine), set: setSetting }),
     h(Part, { title: 'Options' }),
     h(CheckField, { label: 'Enable display (VNC)', hint: times.hardware, isOn: form.vnc, set: vnc => set({ vnc }) }),
     h(CheckField, { label: 'Restart after a crash', hint: times.restarts, isOn: form.restarts, set: restarts => set({ restarts }) }),

@@ -28,7 +28,7 @@ export function Drain({ name }) {
 
 /** @param {{ name: string, machines: VMStatus[], others: NodeStatus[] }} props */
 function Forecast({ name, machines, others }) {
-  const free = others.reduce((sum, node) => sum + (node.facts?.memoryAvailableMiB ?? 0), 0)
+  const free = others.reduce((sum, node) => sum + capacityOf(node), 0)
   const stuck = machines.filter(machine => reasonToStay(machine, others)).map(nameOf)
   return together(
     h('p', machines.length
@@ -46,9 +46,16 @@ function Forecast({ name, machines, others }) {
 }
 
 /** @param {VMStatus} machine @param {NodeStatus[]} others */
-function reasonToStay({ policy, machine: { definition } }, others) {
+function reasonToStay({ policy, dynamicMemory, machine: { definition } }, others) {
   if (policy?.departure === 'stop') return undefined
   const allowed = others.filter(node => !policy?.possibleOwners.length || policy.possibleOwners.includes(node.name))
   if (!allowed.length) return 'Stays: no other possible owner is available'
-  return allowed.some(node => (node.facts?.memoryAvailableMiB ?? 0) >= definition.memoryMiB) ? undefined : 'Stays: no other node has enough free memory'
+  const needed = dynamicMemory ? Math.min(dynamicMemory.assignedMiB, dynamicMemory.demandMiB ?? Infinity) : definition.memoryMiB
+  return allowed.some(node => capacityOf(node) >= needed) ? undefined : 'Stays: no other node has enough free memory'
 }
+
+/**
+ * The free and the reclaimable memory of a node, in MiB.
+ * @param {NodeStatus} node
+ */
+const capacityOf = ({ facts }) => (facts?.memoryAvailableMiB ?? 0) + (facts?.memoryReclaimableMiB ?? 0)

@@ -63,6 +63,7 @@ export function differences(now, later, table) {
 const fieldsOf = definition => new Map([
   ['Memory', exactSize(definition.memoryMiB)],
   ['vCPUs', String(definition.vcpus)],
+  ['Minimum memory', definition.minMemoryMiB ? exactSize(definition.minMemoryMiB) : 'None'],
   ['Maximum memory', definition.maxMemoryMiB ? exactSize(definition.maxMemoryMiB) : 'None'],
   ['Maximum vCPUs', String(definition.maxVCPUs ?? 'None')],
   ['CPU model', definition.cpuModel],

@@ -162,6 +162,10 @@ function Set-ApusVM {
         [ValidateNotNullOrEmpty()] [string] $NewVMName,
         # The memory.
         [Alias('MemoryBytes')] [long] $MemoryStartupBytes,
+        # The minimum for dynamic memory. Use 0 for a fixed size.
+        [long] $MemoryMinimumBytes,
+        # Which VMs with dynamic memory keep their memory when a node lacks it.
+        [ValidateSet('High', 'Normal', 'Low')] [string] $MemoryPriority,
         # The number of vCPUs.
         [int] $ProcessorCount,
         # The description.
@@ -190,6 +194,8 @@ function Set-ApusVM {
                 Merge-Field $vmDefinition @{
                     name = ConvertTo-Name $NewVMName; memoryMiB = ConvertTo-MiB (Get-Argument MemoryStartupBytes); tags = Get-NameListArgument Tag
                     vcpus = Get-Argument ProcessorCount; description = Get-Argument Notes; isTemplate = Get-Argument IsTemplate
+                    minMemoryMiB = if ((Get-Argument MemoryMinimumBytes) -eq 0) { '' } else { ConvertTo-MiB (Get-Argument MemoryMinimumBytes) }
+                    memoryPriority = if ($MemoryPriority -eq 'Normal') { '' } else { ConvertTo-Name $MemoryPriority }
                 }
             } {
                 param($machinePolicy)
