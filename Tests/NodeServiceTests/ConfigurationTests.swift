@@ -31,6 +31,10 @@ struct ConfigurationTests {
             ("directories:\n  state: {a: b}", "line 6: directories.state: a mapping is not a single value."),
             ("acceleration: fast", "line 5: acceleration: \"fast\" is not a valid acceleration. Use kvm, tcg or auto."),
             ("vhostNet: maybe", "line 5: vhostNet: \"maybe\" is not a Boolean. Use true or false."),
+            (
+                "vmMemory: 48",
+                "line 5: vmMemory: \"48\" is not a valid size. Use 1 MiB to 1024 TiB with its unit, such as 512 MiB or 48 GiB."
+            ),
             ("apiPort: 0", "line 5: apiPort: 0 is not a valid TCP port. Use 1 to 65535."),
             ("nodes: n1", "line 5: nodes: \"n1\" is not a list. Write one entry per line, each starting with a hyphen."),
             ("nodes:\n  - n1", "line 6: nodes[0]: \"n1\" is not a mapping. Write one indented field per line."),
