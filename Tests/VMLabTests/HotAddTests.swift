@@ -85,7 +85,8 @@ struct HotAddTests {
 }
 
 extension GuestMachine {
-    fileprivate func edit(_ change: (inout VMDefinition) -> Void) async throws {
+    /// Changes the definition through n1.
+    func edit(_ change: (inout VMDefinition) -> Void) async throws {
         var definition = try await client(ClusterStage.n1).machine(name).machine.definition
         change(&definition)
         _ = try await client(ClusterStage.n1).changeMachine(name, ChangeMachineRequest(definition: definition, basis: nil))

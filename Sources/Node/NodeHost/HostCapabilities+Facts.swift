@@ -24,6 +24,7 @@ extension HostCapabilities {
             layouts: HardwareLayout.allCases.map(\.rawValue), cpuFeatures: qemu.cpuFeatures, cpuVendor: cpu.vendor,
             missingPackages: missing, memoryPromisedMiB: memory.promised)
         facts.accelerationProblem = hypervisor.problem
+        facts.memoryReclaimableMiB = memory.reclaimable
         facts.accelerations = hypervisor.isKVMWorking ? [.kvm, .tcg] : hypervisor.problem == nil ? [.tcg] : []
         facts.cpuAddressBits = cpu.addressBits
         facts.vhostNetProblem = hypervisor.isKVMWorking ? hypervisor.vhostNet.problem : nil

@@ -91,6 +91,16 @@ package enum HostFacts {
         return resident - min(bytes("RssShmem") ?? 0, resident) + shared
     }
 
+    /// The anonymous memory of a process including swap, and its peak resident size (proc(5)); nil if the process has exited.
+    package static func anonymousMemoryMiB(of process: Int32) -> (resident: Int, peak: Int)? {
+        let lines = line(of: "/proc/\(process)/status")?.split(separator: "\n") ?? []
+        func kibibytes(_ key: String) -> Int? {
+            lines.first { $0.hasPrefix(key + ":") }?.split(whereSeparator: \.isWhitespace).dropFirst().first.flatMap { Int($0) }
+        }
+        guard let anonymous = kibibytes("RssAnon"), let peak = kibibytes("VmHWM") else { return nil }
+        return ((anonymous + (kibibytes("VmSwap") ?? 0)) >> 10, peak >> 10)
+    }
+
     /// Post-copy needs userfaultfd(2) to catch faults of the kernel too, which an unprivileged QEMU may use only when this is set
     /// (Documentation/admin-guide/sysctl/vm.rst, `unprivileged_userfaultfd`).
     package static func acceptsPostCopy() -> Bool { line(of: "/proc/sys/vm/unprivileged_userfaultfd") == "1" }

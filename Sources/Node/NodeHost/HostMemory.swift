@@ -7,8 +7,19 @@ package struct HostMemory {
     package var total: Int
     /// What the machines that run here were promised, with what QEMU itself needs.
     package var promised: Int
+    /// What the node can still commit. It is negative if the node has committed too much.
+    package var uncommitted: Int
+    /// The part of ``uncommitted`` that the host really has. It is lower only with overcommit.
+    package var spare: Int
+    /// What VMs with dynamic memory can return; nil without such VMs.
+    package var reclaimable: Int?
+
     /// What a new machine can have.
-    package var available: Int
+    package var available: Int { max(uncommitted, 0) }
+    /// What a new VM can have after other guests have shrunk.
+    package var capacity: Int { available + (reclaimable ?? 0) }
+    /// The memory that is kept for the host.
+    package var reserve: Int { Self.reserve(of: total) }
 
     /// Kept for the host itself: the kernel's caches, the services, a backup.
     private static func reserve(of total: Int) -> Int { min(max(total / 32, 256), 4_096) }
@@ -18,12 +29,15 @@ package struct HostMemory {
     /// - Parameters:
     ///   - commitments: The memory that is committed to each VM, and the ID of its QEMU process if it has one.
     ///   - percent: The share of the host's memory that may be committed.
-    package init(commitments: [(mebibytes: Int, process: Int32?)], percent: Int) throws {
+    ///   - limit: The setting `vmMemory`.
+    package init(commitments: [(mebibytes: Int, process: Int32?)], percent: Int, limit: Int?) throws {
         let host = try HostFacts.memoryMiB()
         let untouched = commitments.reduce(0) { $0 + max($1.mebibytes - Int(($1.process.flatMap(HostFacts.residentBytes) ?? 0) >> 20), 0) }
         let extra = host.total * (percent - MemoryPromise.usual) / 100
         total = host.total
-        promised = commitments.reduce(0) { $0 + $1.mebibytes }
-        available = max(host.available - untouched - Self.reserve(of: host.total) + extra, 0)
+        let committed = commitments.reduce(0) { $0 + $1.mebibytes }
+        let unused = host.available - Self.reserve(of: host.total)
+        let remaining = min(unused - untouched + extra, limit.map { $0 - committed } ?? .max)
+        (promised, uncommitted, spare) = (committed, remaining, min(remaining, unused))
     }
 }

@@ -33,6 +33,12 @@ package final class MachineScopes: Sendable {
         attempts.withLock { $0[name] = attempt }
     }
 
+    /// Sets or removes the memory limits of a VM that is in its scope.
+    package func limitMemory(of process: MachineProcess, running definition: VMDefinition, to limits: MemoryLimits?) async throws {
+        try await MachineScope(vm: definition.name.rawValue, processID: process.processID)
+            .apply(limits: limits, allowsSwap: definition.isEncrypted != true)
+    }
+
     /// Forgets a VM whose QEMU has exited. systemd removes the empty scope.
     package func remove(_ name: VMName) { attempts.withLock { $0[name] = nil } }
 }

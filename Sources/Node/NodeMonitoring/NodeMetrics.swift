@@ -95,6 +95,14 @@ struct NodeMetrics {
         text.add(
             .gauge, "apus_machine_memory_bytes", "Configured memory of a VM.",
             machines.map { (["machine": $0.machine.name.rawValue], Double($0.machine.definition.memoryMiB) * 1_048_576) })
+        var (assigned, demand): ([(MetricsText.Labels, Double)], [(MetricsText.Labels, Double)]) = ([], [])
+        for status in machines {
+            guard let memory = status.dynamicMemory else { continue }
+            assigned.append((["machine": status.machine.name.rawValue], Double(memory.assignedMiB) * 1_048_576))
+            if let size = memory.demandMiB { demand.append((["machine": status.machine.name.rawValue], Double(size) * 1_048_576)) }
+        }
+        text.add(.gauge, "apus_machine_memory_assigned_bytes", "Memory that a VM with dynamic memory may use.", assigned)
+        text.add(.gauge, "apus_machine_memory_demand_bytes", "Memory that a VM with dynamic memory needs.", demand)
     }
 
     private func addGuests(to text: inout MetricsText) {

@@ -22,7 +22,7 @@ enum TestFamilies {
         FlushTests.self, ShareTests.self,
         ReservationTests.self, PersistenceTests.self, DefenceTests.self, ContestTests.self, RegistrationLimitTests.self,
         FencedWriteTests.self, CephChecks.self, NFSChecks.self, EncryptionChecks.self,
-        PlatformTests.self, KernelTests.self, ServiceTests.self, AccessTests.self,
+        PlatformTests.self, KernelTests.self, ServiceTests.self, AccessTests.self, DynamicMemoryChecks.self,
         HypervisorTests.self, GuestTests.self,
         MemberTests.self, HeartbeatTests.self, MachineTests.self,
     ]

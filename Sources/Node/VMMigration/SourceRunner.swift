@@ -311,12 +311,13 @@ package actor SourceRunner {
             // A VM migrates only after its live restore, but this copy names the backup until the next reconciliation.
             var machine = local.machine
             machine.origin = nil
-            let ready = try await tools.peerWithLongTimeout.prepareIncoming(
-                IncomingOffer(
-                    migration: id, machine: machine, source: tools.node, epoch: rules.epoch, acceleration: tools.acceleration,
-                    qemuVersion: tools.qemuVersion, postCopy: order.postCopy, layout: local.process.layout.rawValue, hasRelay: true,
-                    guest: await local.guestInfo, trackedDisks: trackedDisks, multifdChannels: channels,
-                    concurrency: tools.departures?.capacity, generationID: local.process.generationID, guestRequests: tools.guestRequests))
+            var offer = IncomingOffer(
+                migration: id, machine: machine, source: tools.node, epoch: rules.epoch, acceleration: tools.acceleration,
+                qemuVersion: tools.qemuVersion, postCopy: order.postCopy, layout: local.process.layout.rawValue, hasRelay: true,
+                guest: await local.guestInfo, trackedDisks: trackedDisks, multifdChannels: channels,
+                concurrency: tools.departures?.capacity, generationID: local.process.generationID, guestRequests: tools.guestRequests)
+            offer.dynamicMemory = tools.dynamicMemory
+            let ready = try await tools.peerWithLongTimeout.prepareIncoming(offer)
             try await isReached
             try await flows?.copyAll()
             transfer.trackedDisks = ready.trackedDisks ?? []

@@ -21,6 +21,8 @@ package struct SourceTools: Sendable {
     package var departures: Departures?
     /// The requests that the guest has not completed, which the destination takes over.
     package var guestRequests: GuestRequests?
+    /// The size and the balloon state with which the destination continues a VM with dynamic memory.
+    package var dynamicMemory: DynamicMemoryStatus?
     /// The adapters whose firewall connections move with the VM.
     package var filteredAdapters: [String] = []
     var ownership: any OwnershipLog

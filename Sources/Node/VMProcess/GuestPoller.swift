@@ -9,7 +9,7 @@ import QMP
 ///
 /// It has no timer. The controller calls ``pollIfDue(_:)`` while the VM runs and does not migrate, and never waits for the guest.
 package actor GuestPoller {
-    private static let balloon = LocalMachine.devices + "/balloon"
+    private static let balloon = LocalMachine.balloon
 
     private let monitor: QMPClient
     private let process: MachineProcess
@@ -95,7 +95,8 @@ package actor GuestPoller {
     }
 
     private func checkHotAdd(_ definition: VMDefinition) async throws {
-        let unused = try await monitor.unusedResources(of: definition, guestMiB: info.memory?.totalMiB)
+        let guestMiB = try await totalMiB(of: definition, reported: info.memory)
+        let unused = try await monitor.unusedResources(of: definition, guestMiB: guestMiB)
         try Task.checkCancellation()
         if unused != info.unusedResources { unreportedResources = unused }
         info.unusedResources = unused
@@ -126,13 +127,25 @@ package actor GuestPoller {
     private func pollBalloon(_ definition: VMDefinition) async throws {
         guard process.layout >= .paravirtual else { return }
         guard isBalloonPolled else {
-            try await monitor.execute(.pollBalloon(Self.balloon, everySeconds: 10))
+            // The controller of a VM with dynamic memory sets a shorter interval.
+            if !definition.hasDynamicMemory { try await monitor.execute(.pollBalloon(Self.balloon, everySeconds: 10)) }
             isBalloonPolled = true
             return
         }
         let memory = try await readMemoryUsage(definition)
         try Task.checkCancellation()
         info.memory = memory
+    }
+
+    /// Reads the total memory that the guest would report with an empty balloon.
+    package func readTotalMiB(_ definition: VMDefinition) async throws -> Int? {
+        try await totalMiB(of: definition, reported: readMemoryUsage(definition))
+    }
+
+    private func totalMiB(of definition: VMDefinition, reported: GuestMemoryUsage?) async throws -> Int? {
+        guard let reported, definition.hasDynamicMemory else { return reported?.totalMiB }
+        let actualMiB = Int(try await monitor.execute(.queryBalloon).actual >> 20)
+        return HotAddCheck.guestTotalMiB(of: definition, reportedMiB: reported.totalMiB, actualMiB: actualMiB)
     }
 
     /// Reads the guest's last memory report from QEMU, which has it before the first poll.

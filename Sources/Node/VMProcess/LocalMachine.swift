@@ -47,6 +47,7 @@ package actor LocalMachine {
     var isCleanupPending = false
     /// When to repeat a thaw that the guest agent has not confirmed.
     var nextThaw: ContinuousClock.Instant?
+    private var wasReset = false
 
     /// What it may need of its node. Of a QEMU that was found nobody knows it.
     package enum Need: CaseIterable {
@@ -167,8 +168,15 @@ package actor LocalMachine {
         switch event {
         case .writeThreshold, .blockIOError: needs.insert(.room)
         case .deviceDeleted, .eventsLost: needs.insert(.deviceCheck)
+        case .reset: wasReset = true
         default: break
         }
+    }
+
+    /// Returns whether the guest has been reset since the last call.
+    package func takeReset() -> Bool {
+        defer { wasReset = false }
+        return wasReset
     }
 
     /// The machine stays here after a transfer that failed, and QEMU does not answer: see ``isHeldByTransfer``.

@@ -15,6 +15,8 @@ package protocol VMLauncher: Sendable {
     func start(_ launch: Launch, origins: @Sendable (MachineUser) async throws -> [String: String]) async throws -> MachineProcess
     /// Puts the process into its own cgroup, or updates the priority of that cgroup.
     func applyScope(to process: MachineProcess, of machine: VirtualMachine) async
+    /// Sets or removes the memory limits of that cgroup. It fails unless the kernel has applied them.
+    func limitMemory(of process: MachineProcess, running definition: VMDefinition, to limits: MemoryLimits?) async throws
     /// Updates the anti-spoofing filters and the rate limits. A failure is reported as an event, and the VM keeps running.
     func filterSenders(of machine: VirtualMachine) async
     /// Updates the firewall. See ``VMFirewalls/load(_:newAdapters:)``.
@@ -122,6 +124,10 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
     package func applyScope(to process: MachineProcess, of machine: VirtualMachine) async {
         let priority = await registry.state?.machines[machine.name]?.policy?.priority ?? .normal
         await scopes.apply(to: process, of: machine.definition, priority: priority, logger: logger)
+    }
+
+    package func limitMemory(of process: MachineProcess, running definition: VMDefinition, to limits: MemoryLimits?) async throws {
+        try await scopes.limitMemory(of: process, running: definition, to: limits)
     }
 
     package func loadFirewall(of machine: VirtualMachine, newAdapters: [String]) async throws {

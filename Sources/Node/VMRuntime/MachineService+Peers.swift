@@ -104,11 +104,11 @@ extension MachineService: PeerOperations {
         // What the owner sent before gives way to what it sends now.
         let known = roster[offer.machine.name]
         let holdsAnother = known == nil ? false : await known?.stored.incoming?.source != offer.source
-        let reasons = MigrationRules.objections(
-            to: offer.machine, from: offer.source, under: offer.epoch,
-            given: ArrivalFacts(
-                node: node, record: record, holdsAnother: holdsAnother, memoryAvailableMiB: memory.available,
-                missingFiles: filesToBoot(offer.machine).filter { access($0, R_OK) != 0 }, knowsLayout: offer.hardware != nil))
+        var facts = ArrivalFacts(
+            node: node, record: record, holdsAnother: holdsAnother, memoryAvailableMiB: memory.capacity,
+            missingFiles: filesToBoot(offer.machine).filter { access($0, R_OK) != 0 }, knowsLayout: offer.hardware != nil)
+        facts.assignedMiB = offer.dynamicMemory?.assignedMiB
+        let reasons = MigrationRules.objections(to: offer.machine, from: offer.source, under: offer.epoch, given: facts)
         return (reasons, record)
     }
 

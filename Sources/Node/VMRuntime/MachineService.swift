@@ -68,6 +68,7 @@ package struct MachineService: MachinePart, OwnerRouting {
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await follower.run() }
             group.addTask { await tools.readiness.run(on: self) }
+            group.addTask { await tools.memoryManager.run(on: self) }
             group.addTask { await firewalls.run() }
             await group.waitForAll()
         }

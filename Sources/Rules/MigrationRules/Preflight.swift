@@ -42,7 +42,7 @@ public struct PreflightFacts: Hashable, Sendable {
 }
 
 /// Memory a node keeps for itself: QEMU needs more than the guest's memory, and the host must not swap.
-let memoryReserveMiB = 128
+public let memoryReserveMiB = 128
 
 /// Why a machine cannot go where it was ordered to; each a sentence. Empty when it may.
 public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [String] {

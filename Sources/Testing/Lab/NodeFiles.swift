@@ -77,6 +77,8 @@ struct NodeFiles: Sendable {
         if lab.description.owner == nil {
             settings.console.urls = Dictionary(uniqueKeysWithValues: lab.nodes.map { ($0.name.rawValue, $0.forwardedConsoleURL) })
         }
+        // The VMs of a lab have no cgroups of their own.
+        settings.memoryLimits = false
         settings.directories.kernels = "/var/cache/apus-lab"
         return settings
     }

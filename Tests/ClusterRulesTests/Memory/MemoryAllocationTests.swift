@@ -16,8 +16,8 @@ struct MemoryAllocationTests {
         return MemoryClaim(definition: definition, assignedMiB: assigned, demandMiB: demand, canShrink: canShrink)
     }
 
-    private func targets(_ claims: [MemoryClaim], spare: Int, reserved: Int = 0) -> [Int] {
-        let allocation = MemoryAllocation(of: claims, spareMiB: spare, reservedMiB: reserved)
+    private func targets(_ claims: [MemoryClaim], spare: Int) -> [Int] {
+        let allocation = MemoryAllocation(of: claims, spareMiB: spare)
         return claims.map { allocation.targetsMiB[$0.definition.id] ?? -1 }
     }
 
@@ -39,10 +39,10 @@ struct MemoryAllocationTests {
     func priorities() {
         let claims = [claim(.high), claim(.low)]
         #expect(targets(claims, spare: 0) == [4_096, 4_096])
-        #expect(MemoryAllocation(of: claims, spareMiB: 0, reservedMiB: 0).reclaimableMiB == 2 * 1_843)
-        #expect(targets(claims, spare: 0, reserved: 1_843) == [4_096, 2_000])
-        #expect(targets(claims, spare: 0, reserved: 2 * 1_843) == [2_000, 2_000])
-        #expect(targets(claims, spare: 0, reserved: 2 * 1_843 + 1_037) == [2_000, 1_024])
+        #expect(MemoryAllocation(of: claims, spareMiB: 0).reclaimableMiB == 2 * 1_843)
+        #expect(targets(claims, spare: -1_843) == [4_096, 2_000])
+        #expect(targets(claims, spare: -2 * 1_843) == [2_000, 2_000])
+        #expect(targets(claims, spare: -2 * 1_843 - 1_037) == [2_000, 1_024])
         #expect(targets(claims, spare: -100_000) == [1_024, 1_024])
     }
 
@@ -60,16 +60,16 @@ struct MemoryAllocationTests {
         for _ in 0..<50 {
             let claims = randomClaims(1 + random.below(8), &random)
             let current = committed(claims, claims.map(\.assignedMiB))
-            let (spare, reserved) = (random.below(current * 2) - current, random.chance(500) ? 0 : random.below(current))
-            let allocation = MemoryAllocation(of: claims, spareMiB: spare, reservedMiB: reserved)
-            let sizes = targets(claims, spare: spare, reserved: reserved)
+            let spare = random.below(current * 2) - current
+            let allocation = MemoryAllocation(of: claims, spareMiB: spare)
+            let sizes = targets(claims, spare: spare)
             let floors = claims.map { $0.canShrink ? min($0.assignedMiB, $0.definition.clampedMemory(0)) : $0.assignedMiB }
             let demands = claims.map { $0.definition.clampedMemory($0.demandMiB ?? $0.assignedMiB) }
-            let (pool, used) = (current + spare - reserved, committed(claims, sizes))
+            let (pool, used) = (current + spare, committed(claims, sizes))
             try #require(used <= max(pool, committed(claims, floors)))
             try #require(claims.indices.allSatisfy { (floors[$0]...claims[$0].definition.memoryMiB).contains(sizes[$0]) })
             try #require(used >= pool - 4 * claims.count || sizes == claims.map(\.definition.memoryMiB))
-            if allocation.shortfallMiB == 0 {
+            if pool >= committed(claims, zip(claims, floors).map { $0.definition.clampedMemory($1) }) {
                 try #require(claims.indices.allSatisfy { sizes[$0] >= claims[$0].definition.clampedMemory(0) })
             }
             for (one, other) in claims.indices.flatMap({ one in claims.indices.map { (one, $0) } }) where sizes[one] < demands[one] {
@@ -81,9 +81,41 @@ struct MemoryAllocationTests {
             }
             // The reclaimable memory is a promise: a reservation of that size leaves every guest its demand.
             guard allocation.reclaimableMiB > 0 else { continue }
-            let after = targets(claims, spare: spare, reserved: reserved + max(spare - reserved, 0) + allocation.reclaimableMiB)
+            let after = targets(claims, spare: min(spare, 0) - allocation.reclaimableMiB)
             try #require(claims.indices.allSatisfy { after[$0] >= demands[$0] })
         }
+    }
+
+    @Test("A VM grows only by free memory, for its demand at once, and beyond that only after the delay")
+    func steps() {
+        func next(_ claims: [MemoryClaim], spare: Int, returnsMemory: Bool = true) -> [Int] {
+            let sizes = MemoryAllocation(of: claims, spareMiB: spare).nextSizesMiB(
+                of: claims, spareMiB: spare, returnsMemory: returnsMemory)
+            return claims.map { sizes[$0.definition.id] ?? -1 }
+        }
+        let hungry = claim(.high, assigned: 1_024)
+        #expect(next([hungry], spare: 9_000, returnsMemory: false) == [2_000] && next([hungry], spare: 9_000) == [4_096])
+        #expect(next([hungry, claim(.low)], spare: 0) == [1_024, 2_000])
+        #expect(next([claim(assigned: 3_000)], spare: 60) == [3_000])
+    }
+
+    @Test("The steps never commit more than is spare, and a node that follows them gets rid of its deficit", arguments: UInt64(0)..<20)
+    func convergence(seed: UInt64) throws {
+        var random = SeededGenerator(seed: seed)
+        var claims = randomClaims(1 + random.below(8), &random)
+        let initial = committed(claims, claims.map(\.assignedMiB))
+        let floors = claims.map { $0.canShrink ? min($0.assignedMiB, $0.definition.clampedMemory(0)) : $0.assignedMiB }
+        let pool = committed(claims, floors) + random.below(initial)
+        for _ in 0..<5 {
+            let before = claims.map(\.assignedMiB)
+            let spare = pool - committed(claims, before)
+            let next = MemoryAllocation(of: claims, spareMiB: spare).nextSizesMiB(of: claims, spareMiB: spare, returnsMemory: true)
+            let sizes = try claims.map { try #require(next[$0.definition.id]) }
+            let grown = committed(claims, zip(before, sizes).map { max($0, $1) }) - committed(claims, before)
+            try #require(grown <= max(spare, 0))
+            for index in claims.indices { claims[index].assignedMiB = sizes[index] }
+        }
+        #expect(committed(claims, claims.map(\.assignedMiB)) <= pool)
     }
 
     @Test("A node with 8,000 VMs of up to 4 TiB uses its pool")

@@ -48,6 +48,7 @@ extension MemoryRuntime {
     var needsQuorum: Bool { true }
     func requireCluster() {}
     func applyScope(to process: MachineProcess, of machine: VirtualMachine) {}
+    func limitMemory(of process: MachineProcess, running definition: VMDefinition, to limits: MemoryLimits?) {}
     func filterSenders(of machine: VirtualMachine) {}
     func loadFirewall(of machine: VirtualMachine, newAdapters: [String]) {}
 

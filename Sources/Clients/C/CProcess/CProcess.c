@@ -87,6 +87,7 @@ static void become(const struct cprocess_spawn_request *request, int status) {
     if (syscall(SYS_setgroups, request->group_count, request->groups)) fail(status, CPROCESS_STAGE_GROUPS);
     if (syscall(SYS_setresgid, request->group, request->group, request->group)) fail(status, CPROCESS_STAGE_GROUPS);
     if (syscall(SYS_setresuid, request->user, request->user, request->user)) fail(status, CPROCESS_STAGE_USER);
+    if (request->avoids_huge_pages && prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0)) fail(status, CPROCESS_STAGE_HUGE_PAGES);
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)) fail(status, CPROCESS_STAGE_NO_NEW_PRIVILEGES);
 
     // Ignored signals would stay ignored in the program, and the caller's handlers mean nothing here.

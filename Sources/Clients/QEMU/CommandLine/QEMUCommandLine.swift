@@ -114,6 +114,8 @@ public struct QEMUCommandLine: Hashable, Sendable {
     public var files: [String: [UInt8]]
     /// What has to run beside it.
     public var tpm: MachineTPM?
+    /// Whether the process runs without transparent huge pages, which would fill the holes that a balloon leaves.
+    public var avoidsHugePages = false
 
     public init(
         _ machine: VirtualMachine, layout: HardwareLayout = .basic, on host: MachineHostSettings
@@ -128,6 +130,7 @@ public struct QEMUCommandLine: Hashable, Sendable {
         secrets = builder.secrets
         files = host.seed.map { [Builder.seedFile: $0] } ?? [:]
         tpm = builder.tpm
+        avoidsHugePages = definition.hasDynamicMemory
     }
 }
 
@@ -321,7 +324,7 @@ private struct Builder {
         add("-device", (["driver": "usb-tablet", "id": "tablet", "bus": "usb.0"] as OptionValue).json)
     }
 
-    /// The balloon is never inflated. The guest reports free pages through it, and the host then neither holds nor migrates them.
+    /// Only dynamic memory inflates the balloon. The guest reports free pages through it, and the host then neither holds nor migrates them.
     private mutating func addBalloon() {
         add(device: ["driver": .text(HardwareLayout.balloonDriver), "id": "balloon", "free-page-reporting": true], at: places.balloon)
     }

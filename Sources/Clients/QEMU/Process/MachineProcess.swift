@@ -151,7 +151,7 @@ extension MachineProcess {
             for (name, secret) in commandLine.secrets { try folder.write(Array(secret.utf8), to: name, for: user) }
             try commandLine.tpm?.start(in: folder, for: user)
             for (name, bytes) in commandLine.files { try folder.write(bytes, to: name, for: user) }
-            let identity = try spawn(program, commandLine.arguments, folder: folder, user: user, memory: memory)
+            let identity = try spawn(program, commandLine, folder: folder, user: user, memory: memory)
             do throws(MachineProcessError) { try relay?.start(in: folder, for: user) } catch {
                 DetachedProgram(identity: identity).endBlocking()
                 throw error
@@ -201,7 +201,7 @@ extension MachineProcess {
     }
 
     private static func spawn(
-        _ program: String, _ arguments: [String], folder: MachineFolder, user: MachineUser, memory: SharedMemory?
+        _ program: String, _ commandLine: QEMUCommandLine, folder: MachineFolder, user: MachineUser, memory: SharedMemory?
     ) throws(MachineProcessError) -> ProcessIdentity {
         let log = try folder.createForRoot(folder.log)
         defer { close(log) }
@@ -209,7 +209,7 @@ extension MachineProcess {
         defer { close(record) }
         defer { withExtendedLifetime(memory) {} }
         return try DetachedProgram.spawn(
-            program, arguments, input: memory?.file.fileDescriptor ?? -1, log: log, record: record, user: user.userID, group: user.groupID,
-            groups: user.groups)
+            program, commandLine.arguments, input: memory?.file.fileDescriptor ?? -1, log: log, record: record, user: user.userID,
+            group: user.groupID, groups: user.groups, avoidsHugePages: commandLine.avoidsHugePages)
     }
 }

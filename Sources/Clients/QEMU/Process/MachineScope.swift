@@ -1,3 +1,4 @@
+import ClusterModel
 import Foundation
 
 /// The cgroup of one VM: a transient systemd scope in `apusvm.slice`.
@@ -43,6 +44,37 @@ public struct MachineScope: Hashable, Sendable {
             ["--scope", "--quiet", "--collect", "--unit=\(unit)", "--slice=\(Self.slice)", "--description=Apus VM \(vm)"]
                 + properties.map { "--property=\($0)" } + ["--", "/usr/bin/tee", processList(of: cgroup)], input: "\(processID)\n")
         try moveVhostWorkers(from: current)
+    }
+
+    /// Sets or removes the memory limits of the scope, and verifies that the kernel has them.
+    ///
+    /// - Parameter allowsSwap: False keeps the memory of an encrypted VM out of the host's swap space.
+    public func apply(limits: MemoryLimits?, allowsSwap: Bool) async throws(Failure) {
+        guard Self.cgroup(of: processID, root: root) == cgroup else {
+            throw Failure(description: "Process \(processID) is not in the scope \(unit).")
+        }
+        let (high, max) = (limits.map { "\($0.highMiB << 20)" }, limits.map { "\($0.maxMiB << 20)" })
+        var properties = ["MemoryAccounting=yes", "MemoryHigh=\(high ?? "infinity")", "MemoryMax=\(max ?? "infinity")"]
+        if !allowsSwap { properties.append("MemorySwapMax=0") }
+        try await run("systemctl", ["set-property", "--runtime", unit] + properties)
+        // systemd accepts these properties also if the kernel has no memory controller.
+        for (file, value) in [("memory.high", high ?? "max"), ("memory.max", max ?? "max")]
+        where Self.text(of: "\(root)/sys/fs/cgroup\(cgroup)/\(file)") != value + "\n" {
+            throw Failure(description: "The kernel has not applied \(file) of \(unit). Check that it has the cgroup v2 memory controller.")
+        }
+    }
+
+    /// Runs a command in a temporary scope with a memory limit, which checks that the kernel has that limit.
+    public static func tryMemoryLimit() async throws(Failure) {
+        guard isSupported else { throw Failure(description: "The node service does not run as the systemd unit apusd.service.") }
+        let trial = MachineScope(vm: "trial-\(UUID().uuidString)", processID: getpid())
+        let limit = "\(64 << 20)"
+        try await trial.run(
+            "systemd-run",
+            [
+                "--scope", "--quiet", "--collect", "--unit=\(trial.unit)", "--slice=\(slice)", "--property=MemoryHigh=\(limit)", "--",
+                "/bin/grep", "-qx", limit, "/sys/fs/cgroup\(trial.cgroup)/memory.high",
+            ])
     }
 
     /// Before Linux 6.4 the workers of vhost-net are kernel threads, which do not follow their process.

@@ -59,7 +59,7 @@ extension FailoverSteps {
     /// Passes the VM to another node if other VMs have taken its memory since the plan.
     private func boot(_ vm: isolated some SiteHandle, _ entry: ClusterMachine) async throws {
         // The available memory excludes that of a VM that already waits for its dependencies.
-        if entry.desired == .stopped, try await memory().available < entry.machine.definition.memoryMiB {
+        if entry.desired == .stopped, try await memory().capacity < entry.machine.definition.memoryMiB {
             try await vm.withOperationLock(for: .start) { () async throws(APIError) in
                 if vm.process == nil { try await vm.startElsewhere(because: "\(node) has too little free memory for \(entry.name).") }
             }

@@ -53,6 +53,10 @@ package struct StoredMachine: Codable, Hashable, Sendable {
     package var importing: ImportReservation?
     /// The shutdown and thaw requests that the guest has not completed.
     var guestRequests: GuestRequests?
+    /// The part of its maximum that a running VM with dynamic memory is not assigned; nil for none. Hot-add does not change it.
+    var balloonMiB: Int?
+    /// True while the guest is paused because it exceeds its assigned size.
+    var lacksMemory: Bool?
 
     struct IncomingMigration: Codable, Hashable, Sendable {
         var migration: UUID

@@ -28,6 +28,12 @@ protocol ManagedVM: MigrationHandle, ReplacementHandle, SiteHandle {
     func tidy(_ inLog: ClusterMachine?) async
     func report(_ inLog: ClusterMachine, overlap: String?) async -> (order: ClusterCommand?, finding: ReconciliationFinding?)
 
+    // MARK: Memory
+
+    var committedMiB: Int? { get }
+    func resizeMemory(toMiB size: Int, from assigned: Int)
+    func controlMemory() async
+
     // MARK: Quorum and fencing
 
     var runningGuest: VMDefinition? { get async }
@@ -61,8 +67,9 @@ extension ManagedVM {
         return await requiresResponse ? check.runRequiringResponse(at: clock.wallTime.date) : check.run(at: clock.wallTime.date)
     }
 
-    /// The memory that is committed to the VM, in MiB, and its process ID; nil unless it has a QEMU or waits for its dependencies.
+    /// The memory that is committed to the VM, in MiB, and its process ID; nil if it has none.
     var promise: (mebibytes: Int, process: Int32?)? {
-        local != nil || awaitsDependencies ? (stored.machine.definition.hostMemoryMiB, local?.process.processID) : nil
+        guard let committedMiB else { return nil }
+        return (committedMiB, local?.process.processID)
     }
 }

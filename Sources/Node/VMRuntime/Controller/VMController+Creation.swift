@@ -60,7 +60,7 @@ extension VMController {
                 let relay = try openRelay(for: offer)
                 let built = try await build(
                     offer.machine, layout, generationID: offer.generationID, acceleration: offer.acceleration, incoming: true,
-                    relay: relay)
+                    relay: relay, atLeastMiB: offer.dynamicMemory?.assignedMiB, inheriting: offer.dynamicMemory)
                 local = built
                 await built.poller.replace(with: offer.guest ?? GuestInfo())
                 let machine = IncomingMachine(offer: offer, local: built, networks: tools.networks, relayPort: relay?.port, logger: logger)

@@ -52,7 +52,8 @@ extension VMController {
         rest.state = .starting
         defer { rest.state = before }
         let started = try await build(
-            machine, layout, generationID: logEntry?.generationID, acceleration: image.acceleration, incoming: false, loadsMemory: true)
+            machine, layout, generationID: logEntry?.generationID, acceleration: image.acceleration, incoming: false, loadsMemory: true,
+            atLeastMiB: image.assignedMiB)
         local = started
         notes.ranHere = true
         try update { $0.epoch = record?.epoch }

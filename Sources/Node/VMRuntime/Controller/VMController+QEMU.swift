@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Executors
 import Foundation
 import Logging
@@ -38,7 +39,9 @@ extension VMController {
             if let obstacle = host.obstacle(toStarting: machine.definition, on: node) { throw error(.refused, obstacle) }
             let generationID = machine.definition.supportsGenerationID ? await logEntry?.generationID : nil
             let layout = await HardwareLayout(atLevel: registry.state?.level, hasGenerationID: generationID != nil)
-            started = try await build(machine, layout, generationID: generationID, acceleration: host.acceleration, incoming: false)
+            let startupMiB = await logEntry?.startupMiB
+            started = try await build(
+                machine, layout, generationID: generationID, acceleration: host.acceleration, incoming: false, atLeastMiB: startupMiB)
             local = started
         }
         let epoch = record?.epoch
@@ -59,9 +62,14 @@ extension VMController {
     }
 
     /// Builds the machine: adapters, QEMU, monitor. It does not run yet.
+    ///
+    /// - Parameters:
+    ///   - leastMiB: The size that a guest with dynamic memory needs; nil for its maximum.
+    ///   - inherited: The dynamic memory on the source of a migration.
     func build(
         _ machine: VirtualMachine, _ layout: HardwareLayout, generationID: UUID?, acceleration: Acceleration, incoming: Bool,
-        loadsMemory: Bool = false, relay: ReceivingRelay? = nil
+        loadsMemory: Bool = false, relay: ReceivingRelay? = nil, atLeastMiB leastMiB: Int? = nil,
+        inheriting inherited: DynamicMemoryStatus? = nil
     ) async throws -> LocalMachine {
         let launch = Launch(
             machine: machine, folder: folder, layout: layout, generationID: generationID, acceleration: acceleration, isIncoming: incoming,
@@ -71,6 +79,7 @@ extension VMController {
         isLaunching = true
         defer { isLaunching = false }
         do {
+            try await reserveMemory(for: launch, atLeastMiB: leastMiB, inheriting: inherited)
             let process = try await tools.launcher.start(launch) { try await LiveRestore.showOrigin(self, of: machine, to: $0) }
             started = process
             let local = try await LocalMachine.attach(
@@ -83,8 +92,10 @@ extension VMController {
             for kind in BaselineKind.allCases { try await kind.resume(self, in: local, isIncoming: incoming) }
             // Now, because memory stays charged to the cgroup in which it was first touched.
             await tools.launcher.applyScope(to: process, of: machine)
+            try await prepareMemory(of: local, for: launch)
             return local
         } catch {
+            memoryNotes.reservation = nil
             let killed = await Result { [started] () async throws in try await started?.kill(within: .seconds(5)) }
             await LiveRestore.endShowing(self)
             if started != nil { await tools.launcher.cleanUp(after: machine, in: folder) }

@@ -64,6 +64,7 @@ extension VMController {
             standing: standing, log: registry.nodeID.map { MachineLife.Log(machine: view?.state.machines[name], node: $0) },
             record: .unreadable, qemu: await knownCondition(of: local), epoch: stored.epoch ?? record?.epoch)
         life.isHeldForQuorum = quorum.isHeld
+        life.lacksMemory = lacksMemory
         life.isLeaving = isMigrating && siteMove.stage != .copyingDisks || stored.outgoing != nil
         life.isArriving = isReceiving
         do { try await carryOut(life.next, local) } catch {

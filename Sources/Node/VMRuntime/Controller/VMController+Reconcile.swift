@@ -39,7 +39,7 @@ extension VMController {
         LiveRestore.keepShowingOrigin(self)
         var action = triage(.pending)
         let entry = local == nil ? nil : await logEntry
-        let isPaused = entry?.isPaused == true && entry?.savedState == nil
+        let isPaused = (entry?.isPaused == true || lacksMemory) && entry?.savedState == nil
         if action == .observe { action = triage(await observeQEMU(), isPaused: isPaused) }
         switch action {
         case .observe, .wait: return
@@ -176,6 +176,7 @@ extension VMController {
         life.isFirstLook = !isSettled
         life.shouldRun = stored.shouldRun
         life.isRestarting = isRestarting
+        life.lacksMemory = lacksMemory
         life.crashPolicy = machine.definition.onCrash
         return life
     }
@@ -259,6 +260,7 @@ extension VMController {
             recordEvent(name, "The guest of \(name) does not use the added \(unused). \(UnusedResources.remedy)", .warning)
         }
         await tools.launcher.applyScope(to: local.process, of: local.machine)
+        await reportBalloon()
         _ = await giveRoom(local)
         await retryThaw(of: local, isRunning: state == .running)
         do { try await local.retryCleanup() } catch { log("failed to clean up a disk copy", error) }

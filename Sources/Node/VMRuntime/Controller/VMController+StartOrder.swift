@@ -24,6 +24,7 @@ extension VMController {
         let decision = wait.decide(for: name, in: state, statuses: tools.readiness.statuses(since: wait.began), at: clock.now)
         switch decision {
         case .wait(let note):
+            memoryNotes.waitingMiB = state.machines[name]?.startupMiB
             dependencyWait = wait
             show(.starting, note: note)
             if registry.nodeID.map(state.acceptsVMs) == false { await giveAway(after: clock.now - wait.began) }

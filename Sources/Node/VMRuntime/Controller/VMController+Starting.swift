@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import ClusterRules
 import Executors
 import Logging
 import MachineRules
@@ -33,6 +34,7 @@ extension VMController {
     /// Lets it run on when its QEMU is there.
     private func goOn(_ local: LocalMachine) async throws(APIError) {
         if await local.isEnding { throw error(.refused, "\(name) cannot be started yet. \(await local.note ?? "")") }
+        if lacksMemory { throw error(.refused, memoryPauseNote) }
         let condition: QEMUCondition
         do { condition = try await local.condition() } catch { throw translate(error, while: "Querying the QEMU process of \(name)") }
         var life = MachineLife(log: nil, record: .unreadable, qemu: condition, epoch: stored.epoch)
@@ -71,11 +73,12 @@ extension VMController {
         // This also releases the memory that is reserved for a waiting VM.
         endDependencyWait()
         let memory = try await memory()
-        let needed = stored.machine.definition.memoryMiB
-        guard memory.available >= needed else {
+        var needed = stored.machine.definition.memoryMiB
+        if let entry = await logEntry, entry.startDefinition.hasDynamicMemory { needed = entry.startMemoryMiB }
+        guard memory.capacity >= needed else {
             throw error(
                 .refused,
-                "\(node) has \(memory.available) MiB of memory free, but \(name) needs \(needed) MiB. Committed memory: "
+                "\(node) has \(memory.capacity) MiB of memory free, but \(name) needs \(needed) MiB. Committed memory: "
                     + "\(memory.promised) of \(memory.total) MiB.")
         }
         let (name, requester, wasWanted) = (name, requester, stored.shouldRun)

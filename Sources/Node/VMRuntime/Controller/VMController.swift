@@ -23,7 +23,10 @@ actor VMController: ManagedVM {
     var local: LocalMachine? {
         didSet {
             // A bulk copy belongs to one QEMU.
-            if local !== oldValue { cancelCopy(because: "its QEMU process has ended") }
+            if local !== oldValue {
+                cancelCopy(because: "its QEMU process has ended")
+                followProcessMemory()
+            }
             tools.processChanges.put(())
             changes.signal()
         }
@@ -45,6 +48,7 @@ actor VMController: ManagedVM {
     var arrival: IncomingMachine?
     var siteMove = SiteMoveActivity() { didSet { changes.signal() } }
     var copies = DiskCopies()
+    var memoryNotes = MemoryNotes()
 
     /// What the node remembers of it, also over restarts of its service.
     struct Notes {
@@ -123,6 +127,7 @@ actor VMController: ManagedVM {
                 note = await local.note ?? note
             }
             if note == nil || copies.restoring.problem != nil { note = LiveRestore.restoringNote(self) ?? note }
+            if lacksMemory { note = memoryPauseNote }
             if let copying = copies.progress?.fraction { note = "Copying disks: \(Int(copying * 100))%." }
             if let memory = copies.memory { note = memory.note }
             if stored.importing != nil { note = "The VM is being imported. See: apus import show \(name)" }
@@ -134,6 +139,7 @@ actor VMController: ManagedVM {
                 processID: local?.process.processID ?? rest.silentProcess, note: note)
             status.guest = guest
             status.guestRequests = guestRequests
+            status.dynamicMemory = dynamicMemory
             status.hasEnlargedQueues = hasEnlargedQueues ? true : nil
             status.qemu = local?.qemuStatus
             status.generationID = local?.process.generationID
@@ -190,6 +196,7 @@ actor VMController: ManagedVM {
     func forget() async throws {
         try tools.store.remove(name)
         roster.remove(self, named: name)
+        if memoryNotes.guest != nil { tools.memoryManager.remove(stored.machine.definition.id) }
         copies.erasure?.task.cancel()
         changes.signal()
         await arrival?.close()

@@ -6,6 +6,7 @@ import Logging
 import MachineRules
 import Membership
 import MigrationRules
+import NodeClient
 import NodeContext
 import NodeHost
 import NodeStorage
@@ -39,6 +40,11 @@ extension MigrationHandle {
         if let source = order.source, source != node { throw error(.refused, "\(name) has already migrated from \(source) to \(node).") }
         let reasons = try await MigrationPreflight.refusals(self, of: order)
         guard reasons.isEmpty else { throw error(.refused, reasons.joined(separator: "\n")) }
+        var offeredMemory: DynamicMemoryStatus?
+        if dynamicMemory != nil, let peer = peers.client(of: order.destination) {
+            let capacityMiB = try await peer.facts().memoryCapacityMiB
+            offeredMemory = try await prepareMemoryForMigration(capacityMiB: capacityMiB)
+        }
         let guestRequests = await pendingGuestRequests
         let filteredAdapters = await stored.machine.definition.firewalls(with: registry.state?.ruleSets ?? [:]).map(\.adapter)
         guard let local, let record, let peer = peers.client(of: order.destination) else {
@@ -62,6 +68,7 @@ extension MigrationHandle {
         sourceTools.departures = tools.departures
         sourceTools.filteredAdapters = filteredAdapters
         sourceTools.guestRequests = guestRequests
+        sourceTools.dynamicMemory = offeredMemory
         sourceTools.flushVolumes = { [storage] in try await storage.flush(local.machine.neededDisks) }
         sourceTools.growDisks = { [weak self] in
             if let self { try await MigrationDiskGrowth.grow(self, for: order, to: peer) }

@@ -1,3 +1,4 @@
+import ClusterAPI
 import ClusterModel
 import MachineRules
 import NodeContext
@@ -16,6 +17,8 @@ protocol MigrationHandle: PowerHandle {
     /// Whether I/O errors have paused the guest.
     var hasDiskErrors: Bool { get }
 
+    /// Shrinks a guest with dynamic memory if the destination needs that, and returns what the destination must assign.
+    func prepareMemoryForMigration(capacityMiB: Int) async throws(APIError) -> DynamicMemoryStatus?
     /// Stores the ownership record that was just read or written; nil if it must be read again.
     func setRecord(_ record: OwnershipRecord?)
     /// Records that this node owns a VM that it has received.

@@ -13,7 +13,7 @@ enum DestinationSearch {
             )
         }
         guard vm.local != nil else { throw vm.error(.refused, "\(name) is not running. Move it with: apus vm move \(name)") }
-        let migrating = machine.migrating(with: await vm.status.dynamicMemory)
+        let migrating = machine.migrating(with: vm.dynamicMemory)
         var facts = try await vm.factsOfTakers(in: state)
         var rejections: [String] = []
         // Each round removes one node.

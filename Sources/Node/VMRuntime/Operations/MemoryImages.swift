@@ -48,6 +48,7 @@ enum MemoryImages {
                     hardware: local.machine.definition.hardware, layout: local.process.layout.rawValue, acceleration: acceleration,
                     cpuVendor: acceleration == .kvm ? vm.host.cpu.vendor : nil)
                 image.hotAdded = local.machine.definition.hotAdded
+                image.assignedMiB = vm.dynamicMemory?.assignedMiB
                 if hasEnlargedQueues, await vm.registry.state?.hasLevel(ClusterState.outcomeLevel) == true {
                     image.hasEnlargedQueues = true
                 }

@@ -112,20 +112,25 @@ package enum MigrationPreflight {
         do { source = try await ours } catch { throw vm.translate(error, while: "Reading the status of \(vm.node)") }
         let hasEnlargedQueues = VirtioQueues.areRejected(byQEMU: theirs.qemuVersion) ? await vm.local?.poller.readQueues() : nil
         let ruleSets = await vm.registry.state?.ruleSets ?? [:]
-        let reasons = MigrationRules.refusals(
-            of: order,
-            given: PreflightFacts(
-                machine: vm.stored.machine, state: state, owner: vm.record?.owner, source: source, destination: theirs,
-                // The destination discards the remains of an earlier migration.
-                machinesOnDestination: there.filter { $0.state != .incoming }.map(\.machine.name), isMigrating: vm.isMigrating,
-                layout: vm.local?.process.layout, acceleration: vm.local?.process.acceleration,
-                hasEnlargedQueues: hasEnlargedQueues == true, ruleSets: ruleSets))
+        var facts = PreflightFacts(
+            machine: vm.stored.machine, state: state, owner: vm.record?.owner, source: source, destination: theirs,
+            // The destination discards the remains of an earlier migration.
+            machinesOnDestination: there.filter { $0.state != .incoming }.map(\.machine.name), isMigrating: vm.isMigrating,
+            layout: vm.local?.process.layout, acceleration: vm.local?.process.acceleration,
+            hasEnlargedQueues: hasEnlargedQueues == true, ruleSets: ruleSets)
+        facts.dynamicMemory = vm.dynamicMemory
+        let reasons = MigrationRules.refusals(of: order, given: facts)
         guard reasons.isEmpty else { return reasons }
         let owned = try await vm.ownedRecord(isStuck: state == .ioError)
-        let offer = IncomingOffer(
+        var offer = IncomingOffer(
             migration: UUID(), machine: vm.stored.machine, source: vm.node, epoch: owned.epoch,
             acceleration: vm.local?.process.acceleration ?? vm.host.acceleration,
             qemuVersion: vm.host.qemuVersion, postCopy: order.postCopy, layout: vm.local?.process.layout.rawValue)
+        if var memory = facts.dynamicMemory {
+            // The migration would shrink the guest to this size if necessary.
+            memory.assignedMiB = memory.migrationMiB
+            offer.dynamicMemory = memory
+        }
         do throws(APIError) {
             let objections = try await peer.call(Endpoints.checkIncoming, body: offer).refusals
             guard objections.isEmpty else { return objections }

@@ -60,7 +60,7 @@ package enum Reconfiguration {
         // A saved guest keeps its devices until it boots again.
         let noPlugs = inLog.savedState.map { _ in PluggablePlaces(disks: 0..<0, interfaces: 0..<0) }
         let mayAddMemory = current.maxMemoryMiB != nil && wanted.memoryMiB > current.memoryMiB
-        let guestMiB: Int? = mayAddMemory ? try await vm.local?.poller.readMemoryUsage(current)?.totalMiB : nil
+        let guestMiB: Int? = mayAddMemory ? try await vm.local?.poller.readTotalMiB(current) : nil
         let change = DefinitionChange(
             from: current, to: wanted, plugs: vm.local?.process.plugs(for: current) ?? noPlugs, isSaved: inLog.savedState != nil,
             guestMemoryMiB: guestMiB)

@@ -43,6 +43,9 @@ enum SavedState {
                 "Failed to load the saved state of \(vm.name) on \(vm.node). \(reason)\n"
                     + "Try again, or discard the saved state to boot from the disks: apus vm save \(vm.name) --discard")
         }
+        let definition = local.machine.definition
+        // A snapshot can be older than the removal of the minimum, and then nothing else would deflate its balloon.
+        if image.assignedMiB != nil, !definition.hasDynamicMemory { try await local.setBalloon(toMiB: definition.memoryMiB) }
         await vm.tools.departures.pausePoint.wait(at: "memory-loaded")
         // If this fails, QEMU may have the only copy of the memory. Reconciliation resumes it or ends it, as the log requires.
         try await vm.commit(.restore(checksum: image.checksum), basedOn: entry, isRequested: isRequested)

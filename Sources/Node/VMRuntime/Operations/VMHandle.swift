@@ -23,6 +23,8 @@ package protocol VMHandle: Actor, MachinePart {
     var record: OwnershipRecord? { get }
     var status: VMStatus { get async }
     var isMigrating: Bool { get }
+    /// The memory of a running VM that has a minimum.
+    var dynamicMemory: DynamicMemoryStatus? { get }
     var copies: DiskCopies { get set }
     /// Signaled after a change of ``stored``, ``local``, ``record``, the lock, a migration or a site move, and when the VM leaves this node.
     nonisolated var changes: Broadcast { get }

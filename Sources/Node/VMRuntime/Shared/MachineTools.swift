@@ -23,6 +23,7 @@ package struct MachineTools: Sendable {
     package var siteMoves: [SiteMoveControl] { environment.jobs.running(.siteMove).compactMap { $0.detail as? SiteMoveControl } }
     let certificateWarning = CertificateWarning()
     let readiness = ReadinessMonitor()
+    let memoryManager = MemoryManager()
     /// Receives an element when a QEMU process starts or ends. It has one reader.
     package let processChanges = Inbox<Void>(keepsLast: true)
     package let heartbeat: HeartbeatProcess

@@ -12,10 +12,14 @@ import Synchronization
 extension MachinePart {
     package nonisolated func memory() async throws(APIError) -> HostMemory {
         let percent = await registry.state?.memoryPercent ?? MemoryPromise.usual
+        let claims = tools.memoryManager.claims
         let commitments = await roster.askActive { await $0.promise }.values.compactMap(\.self)
-        do { return try HostMemory(commitments: commitments, percent: percent) } catch {
+        var memory: HostMemory
+        do { memory = try HostMemory(commitments: commitments, percent: percent, limit: configuration.vmMemory?.mebibytes) } catch {
             throw translate(error, while: "Reading the host's memory")
         }
+        if !claims.isEmpty { memory.reclaimable = MemoryAllocation(of: claims, spareMiB: memory.spare).reclaimableMiB }
+        return memory
     }
 
     package nonisolated func ownFacts() async throws(APIError) -> NodeFacts {
@@ -26,6 +30,7 @@ extension MachinePart {
         facts.isCompared = gate.mayStart
         facts.certificateWarning = tools.certificateWarning.text.withLock { $0 }
         facts.condition = await environment.condition.current(with: facts)
+        facts.condition?.memoryFaults = tools.memoryManager.faults
         return facts
     }
 

@@ -27,17 +27,12 @@ public struct MemoryAllocation: Hashable, Sendable {
     public private(set) var targetsMiB: [UUID: Int] = [:]
     /// What a new VM can get in addition to the spare memory, while every guest keeps its demand.
     public let reclaimableMiB: Int
-    /// What the node lacks for the minimums and the reservations.
-    public let shortfallMiB: Int
 
-    /// - Parameters:
-    ///   - spareMiB: The memory that is not committed to any running VM. It is negative if the node has committed too much.
-    ///   - reservedMiB: The memory that VMs are waiting for. `spareMiB` still includes it.
-    public init(of claims: [MemoryClaim], spareMiB: Int, reservedMiB: Int) {
+    /// - Parameter spareMiB: The memory that is not committed to any VM. A VM that waits for its memory makes it negative.
+    public init(of claims: [MemoryClaim], spareMiB: Int) {
         var shares = claims.map(Share.init)
-        let pool = shares.reduce(spareMiB - reservedMiB) { $0 + $1.current }
-        shortfallMiB = max(shares.reduce(-pool) { $0 + $1.minimum }, 0)
-        reclaimableMiB = max(shares.reduce(pool) { $0 - $1.demand } - max(spareMiB - reservedMiB, 0), 0)
+        let pool = shares.reduce(spareMiB) { $0 + $1.current }
+        reclaimableMiB = max(shares.reduce(pool) { $0 - $1.demand } - max(spareMiB, 0), 0)
 
         var remaining = shares.reduce(pool) { $0 - $1.granted }
         func fill(upTo level: (Share) -> Int) {

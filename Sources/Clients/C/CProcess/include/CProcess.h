@@ -18,6 +18,7 @@ enum cprocess_stage {
     CPROCESS_STAGE_NO_NEW_PRIVILEGES,
     CPROCESS_STAGE_EXECUTE,
     CPROCESS_STAGE_DEADLINE,
+    CPROCESS_STAGE_HUGE_PAGES,
 };
 
 struct cprocess_spawn_request {
@@ -32,6 +33,7 @@ struct cprocess_spawn_request {
     int log_descriptor;     // becomes standard output and standard error
     int record_descriptor;  // receives "PID START-TICKS\n" before execve(2)
     int deadline_milliseconds;
+    int avoids_huge_pages;  // nonzero disables transparent huge pages for the program
 };
 
 struct cprocess_spawn_result {

@@ -1,0 +1,112 @@
+import ClusterAPI
+import ClusterModel
+import Foundation
+import Lab
+import LabTesting
+import NodeClient
+import Testing
+
+@testable import ClusterTesting
+
+/// Each node can commit 2,300 MiB, and a VM with 1 GiB takes 1,092 MiB. The lab has no cgroup limits, which `Lab/hosts/memory.sh` tests.
+@Suite(.serialized, .machinesWithoutBoot, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
+struct DynamicMemoryLabTests {
+    @Test("A node reclaims by priority, returns memory, and pauses only a guest that ignores its balloon", .timeLimit(.minutes(20)))
+    func reclaim() async throws {
+        let stage = try await limitedStage()
+        let (low, high) = (try await startDynamicVM(2, .low, in: stage), try await startDynamicVM(3, .high, in: stage))
+        let fixed = try await createFixedVM(4, memoryMiB: 512, in: stage)
+        let client = try low.client(ClusterStage.n1).waiting(.seconds(120))
+
+        try await fixed.bring(to: ClusterStage.n1)
+        try await wait(for: low) { ($0.dynamicMemory?.assignedMiB ?? .max) < 512 }
+        #expect(try await client.machine(high.name).dynamicMemory?.assignedMiB == 1_024)
+        let committedMiB = try await client.facts().memoryPromisedMiB ?? .max
+        #expect(committedMiB <= 2_300)
+        #expect(try await guestMiB(of: low, on: ClusterStage.n1) < 512)
+
+        // The assigned size survives a restart of the service, and a saved state.
+        try await stage.node(ClusterStage.n1).restartService(with: SIGKILL)
+        try await wait(for: low) { $0.dynamicMemory?.balloon == .working && ($0.dynamicMemory?.assignedMiB ?? .max) < 512 }
+        _ = try await client.call(Endpoints.saveMachine, low.name)
+        let savedMiB = try await client.machine(low.name).startupMemoryMiB ?? .max
+        #expect(savedMiB < 512)
+        _ = try await client.startMachine(low.name)
+        #expect(try await guestMiB(of: low, on: ClusterStage.n1) < 512)
+
+        _ = try await client.stopMachine(fixed.name, force: true)
+        try await wait(for: low) { $0.dynamicMemory?.assignedMiB == 1_024 && $0.dynamicMemory?.balloon == .working }
+        _ = try await client.startMachine(fixed.name)
+        try await wait(for: low) { ($0.dynamicMemory?.assignedMiB ?? .max) < 512 }
+
+        try await high.edit { $0.minMemoryMiB = 1_024 }
+        let fill = "rmmod virtio_balloon; mkdir /t; mount -t tmpfs -o size=1g t /t; dd if=/dev/zero of=/t/x bs=1M count=850"
+        _ = try await low.run("(sleep 2; \(fill)) >/dev/null 2>&1 &", on: ClusterStage.n1)
+        try await wait(for: low) { $0.state == .paused && $0.dynamicMemory?.isPaused == true && $0.startupMemoryMiB == 1_024 }
+        for other in [high, fixed] { #expect(try await client.machine(other.name).state == .running) }
+        _ = try await client.stopMachine(fixed.name, force: true)
+        try await wait(for: low) { $0.state == .running && $0.dynamicMemory?.balloon == .failed }
+        for vm in [low, high, fixed] { try await vm.delete() }
+    }
+
+    @Test("A VM migrates and fails over to a node that lacks its maximum", .timeLimit(.minutes(20)))
+    func migrationAndFailover() async throws {
+        let stage = try await limitedStage()
+        let vm = try await startDynamicVM(5, .normal, in: stage)
+        try await createFixedVM(6, memoryMiB: 1_500, in: stage).bring(to: ClusterStage.n2)
+
+        try await vm.migrate(to: ClusterStage.n2)
+        try await wait(for: vm, on: ClusterStage.n2) { status in
+            guard let memory = status.dynamicMemory, memory.demandMiB != nil else { return false }
+            return status.owner == ClusterStage.n2 && memory.balloon == .working && memory.assignedMiB < 600 && memory.residentMiB < 800
+        }
+        try await vm.migrate(to: ClusterStage.n1)
+        try await wait(for: vm) { $0.owner == ClusterStage.n1 && $0.dynamicMemory?.assignedMiB == 1_024 }
+
+        try await stage.node(ClusterStage.n1).powerOff()
+        try await wait(for: vm, on: ClusterStage.n2) { $0.owner == ClusterStage.n2 && $0.dynamicMemory?.balloon == .working }
+        #expect(try await guestMiB(of: vm, on: ClusterStage.n2) < 600)
+    }
+
+    private func limitedStage() async throws -> ClusterStage {
+        let stage = try MachinesTrait.get().stage
+        for name in [ClusterStage.n1, ClusterStage.n2] {
+            try await stage.node(name).reconfigure { text in
+                text.contains("vmMemory") ? text : text.replacing(/\}\s*$/, with: ", \"vmMemory\": \"2300 MiB\" }")
+            }
+            try await stage.settle()
+        }
+        return stage
+    }
+
+    /// Starts a Linux guest with 256 MiB to 1 GiB on n1, and waits until the log has its startup size.
+    private func startDynamicVM(_ number: Int, _ priority: MachinePolicy.Priority, in stage: ClusterStage) async throws -> GuestMachine {
+        let vm = GuestMachine(stage, number: number, guest: .linux)
+        try await vm.create(bootsFromDisk: false)
+        try await vm.edit { ($0.memoryMiB, $0.minMemoryMiB, $0.memoryPriority) = (1_024, 256, priority == .normal ? nil : priority) }
+        try await vm.bring(to: ClusterStage.n1)
+        try await wait(for: vm) { $0.dynamicMemory?.balloon == .working && ($0.startupMemoryMiB ?? .max) < 1_024 }
+        return vm
+    }
+
+    private func createFixedVM(_ number: Int, memoryMiB: Int, in stage: ClusterStage) async throws -> GuestMachine {
+        let vm = GuestMachine(stage, number: number)
+        try await vm.create(bootsFromDisk: false)
+        try await vm.edit { $0.memoryMiB = memoryMiB }
+        return vm
+    }
+
+    private func guestMiB(of vm: GuestMachine, on node: NodeName) async throws -> Int {
+        let text = try await vm.run("awk '/MemTotal/ { print $2 }' /proc/meminfo", on: node)
+        let kibibytes = try #require(Int(text), "\(text)")
+        return kibibytes >> 10
+    }
+
+    private func wait(for vm: GuestMachine, on node: NodeName = ClusterStage.n1, until condition: (VMStatus) -> Bool) async throws {
+        var status: VMStatus?
+        try await requireEventually(within: 240, every: 500, "\(String(describing: status))") {
+            status = await vm.seen(from: node)
+            return status.map(condition) ?? false
+        }
+    }
+}
