@@ -22,7 +22,7 @@ extension LocalMachine {
 
     /// Measures the guest; nil if its process has exited.
     ///
-    /// The kernel's values are always present, because a QEMU that the kernel throttles may not respond. Such a guest counts as not running.
+    /// A QEMU that the kernel throttles may not respond. The sample then has only the kernel's values, and counts as not running.
     /// - Parameter queriesQEMU: False during a memory transfer, whose commands must not be delayed.
     package nonisolated func balloonSample(queriesQEMU: Bool, logger: Logger) async -> BalloonSample? {
         var sample = BalloonSample(

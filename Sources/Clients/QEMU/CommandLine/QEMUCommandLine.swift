@@ -324,7 +324,7 @@ private struct Builder {
         add("-device", (["driver": "usb-tablet", "id": "tablet", "bus": "usb.0"] as OptionValue).json)
     }
 
-    /// Only dynamic memory inflates the balloon. The guest reports free pages through it, and the host then neither holds nor migrates them.
+    /// Only dynamic memory inflates the balloon. Every guest reports free pages through it, which the host neither holds nor migrates.
     private mutating func addBalloon() {
         add(device: ["driver": .text(HardwareLayout.balloonDriver), "id": "balloon", "free-page-reporting": true], at: places.balloon)
     }

@@ -33,6 +33,8 @@ struct DynamicGuest {
     var limitProblem: String?
     var nextLimitAttempt = Duration.zero
     var hasRequestedStatistics = false
+    /// Until then, the guest grows only for its demand, so that the next attempt of a migration continues to shrink it.
+    var staysSmallUntil = Duration.zero
     /// The last result of the check, until the log has it.
     var report: BalloonReport?
 }
@@ -109,8 +111,12 @@ extension VMController {
         } else if let operation = currentOperation, !operation.isPeriodic {
             activities.append(operation.activity)
         }
-        let mustWait = activities.contains { VMOperation.resizeMemory.admission(during: $0) == .wait }
-        guard memoryNotes.guest != nil, assigned == assignedMiB, !mustWait else { return }
+        let mustWait = activities.contains { VMOperation.resizeMemory.admission(during: $0) != .run }
+        guard let guest = memoryNotes.guest, assigned == assignedMiB, !mustWait else { return }
+        var size = size
+        if clock.now < guest.staysSmallUntil {
+            size = min(size, stored.machine.definition.clampedMemory(max(assigned, guest.check.demandMiB ?? 0)))
+        }
         do {
             if size > assigned { try storeAssignedSize(size, of: stored.machine.definition) }
             memoryNotes.guest?.targetMiB = size
@@ -120,14 +126,14 @@ extension VMController {
 
     /// Measures the guest, and takes one step toward its target. It needs no lock, because an overrun must be stopped at any time.
     func controlMemory() async {
-        guard let local, memoryNotes.guest != nil, !memoryNotes.isControlling, !isReceiving else { return }
+        guard let local, memoryNotes.guest != nil, !memoryNotes.isControlling else { return }
         memoryNotes.isControlling = true
         defer { memoryNotes.isControlling = false }
         if let guest = memoryNotes.guest, guest.limitedMiB != assignedMiB, clock.now >= guest.nextLimitAttempt {
             _ = await setLimits(of: local, forMiB: assignedMiB)
         }
         let wasReset = await local.takeReset()
-        let isTransferring = isMigrating || copies.memory != nil
+        let isTransferring = isMigrating || isReceiving || copies.memory != nil
         guard let sample = await local.balloonSample(queriesQEMU: !isTransferring, logger: logger), self.local === local else { return }
         let action = evaluate(sample, wasReset: wasReset)
         do {
@@ -159,11 +165,15 @@ extension VMController {
         if !before.isPaused, definition.requiredMemoryMiB(assignedMiB: before.assignedMiB) > availableMiB {
             let size = min(max(definition.assignedMiB(committedMiB: availableMiB), before.migrationMiB), before.assignedMiB)
             memoryNotes.guest?.targetMiB = size
+            memoryNotes.guest?.staysSmallUntil = clock.now + .seconds(120)
+            // The request has a deadline of 30 s.
             let hasShrunk: Bool? = await yielding { () async -> Bool in
-                await poll(within: BalloonCheck.timeout * 2, every: .milliseconds(200), clock: clock, until: { assignedMiB <= size })
+                await poll(within: .seconds(20), every: .milliseconds(200), clock: clock, until: { assignedMiB <= size })
             }
             guard hasShrunk == true else {
-                throw error(.refused, "\(name) did not shrink to the \(size) MiB that the destination can assign. Choose another node.")
+                throw error(
+                    .refused,
+                    "\(name) has not yet shrunk to the \(size) MiB that the destination can assign. Try again, or choose another node.")
             }
         }
         var status = dynamicMemory ?? before

@@ -99,9 +99,9 @@ extension VMOperation {
             }
         case .resizeMemory:
             switch activity {
-            case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .liveRestore, .standby, .interruptedRevert, .template,
-                .importing:
+            case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .liveRestore, .standby, .interruptedRevert, .template:
                 .run
+            case .importing: .refuse
             // Memory images and migrations record the assigned size.
             case .shortOperation, .creation, .saving, .migration, .siteMove, .handover: .wait
             }
