@@ -16,7 +16,7 @@ struct SiteEncryptionTests {
     func encryptedReplica() async throws {
         try await TwoSites.run { sites in
             let (hq, dr) = (sites.hq, sites.dr)
-            let first = try await addKey("1a", at: hq)
+            let first = try await hq.addEncryptionKey("1a")
             // An unencrypted thick disk of this size would be converted in place by the failover.
             let guest = try await sites.guest(1, type: .linux) { definition in
                 definition.isEncrypted = true
@@ -25,7 +25,7 @@ struct SiteEncryptionTests {
             try await write("old", in: guest, at: hq)
             try await hq.apus("replica add web1 --to dr --every 1h")
             try await hq.refuse("replica sync web1", with: "the other site has no encryption key")
-            let second = try await addKey("2b", at: dr)
+            let second = try await dr.addEncryptionKey("2b")
             try await hq.apus("replica sync web1")
             let old = try #require(await guest.points(at: dr).last).id
 
@@ -51,7 +51,7 @@ struct SiteEncryptionTests {
             try await write("end", in: guest, at: dr)
             try await dr.apus("vm migrate web1 --to hq/")
             try await expect("end", in: guest, at: hq)
-            for site in sites.all { #expect(try await !hasMarker(site), "\(site.name)") }
+            for site in sites.all { #expect(try await !site.volumeContains(marker), "\(site.name)") }
         }
     }
 
@@ -66,8 +66,8 @@ struct SiteEncryptionTests {
             try await guest.replicate(every: "1h")
             let old = try #require(await guest.points(at: dr).last).id
             for (site, digits) in [(hq, "1a"), (dr, "2b")] {
-                #expect(try await hasMarker(site), "\(site.name)")
-                try await addKey(digits, at: site)
+                #expect(try await site.volumeContains(marker), "\(site.name)")
+                try await site.addEncryptionKey(digits)
             }
 
             _ = try await hq.client().call(Endpoints.encryptVM, guest.name, body: EncryptVMRequest(isEncrypted: true))
@@ -81,7 +81,7 @@ struct SiteEncryptionTests {
             try await hq.powerOff()
             try await dr.apus("replica failover web1 --point \(old) --yes")
             try await expect("old", on: "b c", in: guest, at: dr)
-            for site in sites.all { #expect(try await !hasMarker(site), "\(site.name)") }
+            for site in sites.all { #expect(try await !site.volumeContains(marker), "\(site.name)") }
         }
     }
 
@@ -89,8 +89,8 @@ struct SiteEncryptionTests {
     func testCopies() async throws {
         try await TwoSites.run { sites in
             let (hq, dr) = (sites.hq, sites.dr)
-            try await addKey("1a", at: hq)
-            let second = try await addKey("2b", at: dr)
+            try await hq.addEncryptionKey("1a")
+            let second = try await dr.addEncryptionKey("2b")
             let guest = try await sites.guest(1, type: .linux, firmware: .uefi) {
                 $0.isEncrypted = true
                 $0.disks.append(VMDisk(name: "extra", byteCount: 16 << 20))
@@ -104,7 +104,7 @@ struct SiteEncryptionTests {
             let copy = SiteGuest(sites: sites, name: machine.name, id: machine.definition.id, address: guest.address)
             try await expect("old", on: "b c", in: copy, at: dr)
             try await write("new", to: "b c", in: copy, at: dr)
-            for site in sites.all { #expect(try await !hasMarker(site), "\(site.name)") }
+            for site in sites.all { #expect(try await !site.volumeContains(marker), "\(site.name)") }
             try await dr.apus("replica test web1 --stop")
 
             let repository = try TemporaryPath.directory("verify", in: "/tmp")
@@ -114,26 +114,14 @@ struct SiteEncryptionTests {
             let request = VerifyBackupRequest(machine: guest.name, port: 7, address: IPNetwork(guest.address), seconds: 300)
             let report = try await hq.client().call(Endpoints.verifyBackup, body: request)
             #expect(report.answeredBy == "port 7", "\(report.problem ?? "")")
-            #expect(try await !hasMarker(hq))
+            #expect(try await !hq.volumeContains(marker))
         }
     }
 
     private let marker = "SECRET-MARKER"
 
-    @discardableResult
-    private func addKey(_ digits: String, at site: TestSite) async throws -> EncryptionKeyID {
-        let request = AddEncryptionKeyRequest(key: Secret(String(repeating: digits, count: 32)), isCurrent: true)
-        return try await site.client().call(Endpoints.addEncryptionKey, body: request).id
-    }
-
     private func warnsAboutReplica(_ site: TestSite) async throws -> Bool {
         try await site.attempt("cluster protection --json").output.contains("but its replica is not")
-    }
-
-    private func hasMarker(_ site: TestSite) async throws -> Bool {
-        let result = try await site.lab.san.exec(["grep", "-qF", marker, site.lab.backingFile(lun: 2)], seconds: 240)
-        try #require(result.code <= 1, "\(result.errors)")
-        return result.isSuccess
     }
 
     private func write(_ word: String, to disks: String = "a b c", in guest: SiteGuest, at site: TestSite) async throws {

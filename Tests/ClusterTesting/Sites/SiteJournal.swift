@@ -39,7 +39,11 @@ enum SiteJournal {
             let result = try await node.exec(["sh", "-ec", script, "\(inside)/\(disk.name)"])
             guard result.isSuccess else { throw Unexpected("The thin disk \(disk.name) of \(vm) at \(site.name) is corrupt: \(result)") }
         }
-        return try await JournalReport.read(
-            striped: disks.map { "\(outside)/\($0.name)" }, offset: LabGuest.journalOffset, byteCount: byteCount, tools: site.lab.tools)
+        return try await read(images: disks.map { "\(outside)/\($0.name)" }, at: site)
+    }
+
+    /// Reads the journal from raw images of the two disks.
+    static func read(images: [String], at site: TestSite) async throws -> JournalReport {
+        try await JournalReport.read(striped: images, offset: LabGuest.journalOffset, byteCount: byteCount, tools: site.lab.tools)
     }
 }
