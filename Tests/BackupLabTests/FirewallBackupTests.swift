@@ -48,6 +48,33 @@ struct FirewallBackupTests {
         }
     }
 
+    @Test("Undeleted VMs and the VMs of a restored configuration stay filtered")
+    func undeleteAndClusterRestore() async throws {
+        try await ShellLab.with(nodes: 1) { shell in
+            let accepted = ["ruleSet: in accept", "policy: out accept"]
+            for name in ["web", "gone", "late"] { try await shell.createMachine(name, mebibytes: 4) }
+            try await shell.run("apus vm set web tags=dmz; apus vm set gone tags=old; apus vm set late tags=old")
+            try await shell.run("apus firewall add public --tag dmz --rule 'in accept'")
+            try await shell.run("apus firewall add legacy --tag old --rule 'in accept'")
+            try await shell.run("apus vm delete gone --yes; apus vm delete late --yes; apus firewall remove legacy; apus vm restore gone")
+            try await shell.refuse("apus vm start gone", with: "needs the firewall rule set legacy")
+
+            try await shell.run("apus vm start web; apus cluster backup saved.json; apus vm stop web --force")
+            let sets = try await shell.client.call(Endpoints.ruleSets).map(\.ruleSet)
+            try await shell.run("apus cluster destroy lab --yes; apus cluster create new --nodes n1 --skip-validation")
+            #expect(try await shell.run("apus cluster restore saved.json --former-nodes-are-off --start").contains("2 of the 2 VMs"))
+            #expect(try await shell.client.call(Endpoints.ruleSets).map(\.ruleSet) == sets)
+            #expect(try await verdicts("web", in: shell) == accepted)
+            #expect(try await shell.client.machine(VMName("web")).state == .running)
+            #expect(try await shell.run("nft list tables").contains("apus-fw-"))
+
+            try await shell.run("apus vm restore late")
+            for name in ["gone", "late"] { try await shell.refuse("apus vm start \(name)", with: "needs the firewall rule set legacy") }
+            try await shell.run("apus firewall add legacy --rule 'in accept'; apus vm start late")
+            #expect(try await verdicts("late", in: shell) == accepted)
+        }
+    }
+
     private let filtered = ["ruleSet: in accept", "policy: out drop"]
 
     /// The rules for an inbound and an outbound connection.

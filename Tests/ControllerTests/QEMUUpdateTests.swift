@@ -1,3 +1,4 @@
+import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Executors
@@ -87,6 +88,19 @@ struct QEMUUpdateTests {
         #expect(await service(of: n3) == (succeeds ? .active : .draining))
         #expect(await log.state.update?.isUnderWay == !succeeds)
         #expect(await log.notes.contains { $0.cause == "The node lacks memory." } == !succeeds)
+    }
+
+    @Test("an update waits for a node that cannot list its VMs, and reports the cause once") func missingVMList() async throws {
+        let error = APIError(.failed, "The state directory is not readable.")
+        await hosts.set { ($0.withEnlargedQueues, $0.hostPhase, $0.vmListError) = ([], .installed, error) }
+        #expect(try await update(n3) == nil)
+        await coordinator.updateHosts()
+        #expect(await log.state.update?.isUnderWay == true)
+        #expect(await log.notes.map(\.cause) == [error.message])
+        await hosts.set { $0.vmListError = nil }
+        await coordinator.updateHosts()
+        #expect(await log.state.update?.isUnderWay == false)
+        #expect(await log.state.update?.problem == nil)
     }
 
     @Test("an update does not save a VM that the new version cannot load") func save() async throws {

@@ -203,6 +203,22 @@ struct FirewallStateTests {
         #expect(state.definition(restoredFrom: stored, selecting: [old]) == original)
     }
 
+    @Test("An undeleted VM stays filtered after a change of its rule set", arguments: ["removed", "untagged", "replaced", "unchanged"])
+    mutating func undelete(change: String) throws {
+        let (set, original) = (try add(Self.ruleSet("web", "in accept tcp port 80")), vm)
+        cluster.state.machines[name]?.desired = .stopped
+        try cluster.commit(.shelveMachine(machine: name, epoch: try #require(state.machines[name]).epoch))
+        if change == "replaced" { try add(Self.ruleSet("new", "in accept tcp port 80")) }
+        if change == "removed" || change == "replaced" { try cluster.commit(.removeRuleSet(name: set)) }
+        if change == "untagged" { try add(Self.ruleSet("web", "in accept tcp port 80", tagged: false)) }
+        try cluster.commit(.restoreMachine(id: original.id, name: name, owner: StateFixture.id(1)))
+
+        let verdicts = ["removed": "web 0 drop", "untagged": "web 1 accept", "replaced": "new 1 accept", "unchanged": "web 1 accept"]
+        #expect(try verdict(vm, port: 80) == verdicts[change])
+        #expect((vm == original) == (change == "replaced" || change == "unchanged"))
+        #expect(rejection(of: .startMachine(machine: name)).contains("needs the firewall rule set web") == (change == "removed"))
+    }
+
     @Test("A test copy, an older recovery point and a deployed VM without the tag keep the rule sets")
     mutating func copies() throws {
         var untagged = vm

@@ -22,6 +22,8 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
         var arrayRefusesToFence = false
         var fenceDeviceFails = false
         var stallsResetRequests = false
+        /// The error with which every node responds to a request for its VMs.
+        var vmListError: APIError?
         var withoutStorage: Set<NodeName> = []
         var withoutMemory: Set<NodeName> = []
         /// The free memory of the nodes in ``withoutMemory``.
@@ -66,7 +68,8 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
             disks: faults.withoutStorage.contains(node) ? [] : [volume, nfsVolume])
     }
 
-    func machines(on node: NodeName) async -> [VMStatus] {
+    func machines(on node: NodeName) async throws(APIError) -> [VMStatus] {
+        if let error = faults.vmListError { throw error }
         let state = await log.state
         return state.machines.values.filter { state.nodes[$0.owner]?.name == node }
             .map { vm in

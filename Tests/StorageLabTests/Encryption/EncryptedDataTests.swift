@@ -135,8 +135,9 @@ struct EncryptedDataTests {
         try await ShellLab.with(csvGiB: 1) { shell in
             _ = try await shell.client.call(Endpoints.addEncryptionKey, body: key)
             let (node, stage) = (shell.lab.nodes[0], ClusterStage(shell.lab, hasWitness: true))
-            // The old data is the start of the first VM's disk, so the cases find their own header, a foreign one, and random data.
-            for (name, isEncrypted) in [("first", true), ("second", true), ("plain", false)] {
+            // The first three cases find the start of the first VM's disk: their own header, a foreign one, and random data. The last one
+            // finds the valid variable store of another VM.
+            for (name, isEncrypted) in [("first", true), ("second", true), ("plain", false), ("last", false)] {
                 try await shell.run(
                     "echo '{name: \(name), memory: 128 MiB, encrypted: \(isEncrypted), disks: [{name: root, size: 4 MiB}]}' >vm.yaml; "
                         + "apus vm create vm.yaml")
@@ -151,16 +152,31 @@ struct EncryptedDataTests {
                 // The restarted service reports its saved copy of the VM until it has read the configuration.
                 try await requireEventually(within: 60) { try await shell.client.machine(VMName(name)).machine.firmwareVariables != nil }
                 let variables = try #require(await shell.client.machine(VMName(name)).machine.firmwareVariables)
-                let old = try #require(await shell.client.machine(VMName("first")).machine.extents["root"])
+                let other = try await shell.client.machine(VMName(name == "last" ? "plain" : "first")).machine
+                let old = try #require(name == "last" ? other.firmwareVariables : other.extents["root"])
                 let file = try shell.lab.backingFile(lun: 2)
                 let range = ["skip=\(old.byteOffset >> 20)", "seek=\(variables.byteOffset >> 20)", "count=\(variables.byteCount >> 20)"]
                 try await shell.lab.san.check(["dd", "if=\(file)", "of=\(file)", "bs=1M", "conv=notrunc,fsync"] + range)
+                try await writeMarker(atEndOf: variables, shell)
 
                 // Secure Boot needs a valid store, and the start needs the right passphrase.
                 try await shell.run("apus vm set \(name) firmware=uefi; apus vm set \(name) secureBoot=yes")
+                #expect(try await !isOnVolume(marker, shell), "\(name)")
                 try await shell.run("apus vm start \(name); apus vm stop \(name) --force")
             }
+
+            // A VM that has used UEFI keeps its own variables while it has another firmware.
+            let variables = try #require(await shell.client.machine(VMName("last")).machine.firmwareVariables)
+            try await shell.run("apus vm set last secureBoot=no; apus vm set last firmware=bios")
+            try await writeMarker(atEndOf: variables, shell)
+            try await shell.run("apus vm set last firmware=uefi")
+            #expect(try await isOnVolume(marker, shell))
         }
+    }
+
+    private func writeMarker(atEndOf extent: ClusterModel.Extent, _ shell: ShellLab) async throws {
+        let (file, block) = (try shell.lab.backingFile(lun: 2), (extent.byteOffset + extent.byteCount) / 512 - 1)
+        try await shell.lab.san.check(["sh", "-c", "echo \(marker) | dd of=\(file) bs=512 seek=\(block) conv=notrunc,fsync"])
     }
 
     private func encryption(of name: String, _ shell: ShellLab) async throws -> VMEncryption {
