@@ -41,10 +41,11 @@ struct ForecastSimulationTests {
     }
 
     private func compare(
-        seed: UInt64, defect: Defect? = nil, hasNFS: Bool = false, hasDynamicMemory: Bool = false
+        seed: UInt64, defect: Defect? = nil, hasNFS: Bool = false, hasDynamicMemory: Bool = false, hasHostDevices: Bool = false
     ) async throws -> (forecasts: [VMForecast], errors: [String]) {
         var cluster = DegradedCluster(seed: seed, hasNFS: hasNFS)
         if hasDynamicMemory { cluster.addDynamicMemory() }
+        if hasHostDevices { cluster.addHostDevices() }
         let ids = cluster.hosts.keys.sorted()
         let victim = ids[cluster.random.below(ids.count)]
         var (state, facts) = (cluster.state, [NodeID: NodeFacts]())
@@ -67,6 +68,10 @@ struct ForecastSimulationTests {
             if let actual = after?.state.machines[vm.name], after?.start(actual) == true {
                 node = state.nodes[actual.owner]?.name
                 impairment = cluster.impairment(of: actual)
+                if actual.machine.definition.hostDevices.contains(DegradedCluster.adapters), let failed = state.nodes[victim] {
+                    #expect(
+                        failed.fenceDevice != nil || failed.watchdogSeconds != nil, "seed \(seed): \(vm.name) restarted without a reset")
+                }
             }
             let isCorrect = (vm.outcome == .restarts) == (node != nil) && vm.destination == node && (node == nil || vm.cause == impairment)
             if vm.outcome != .unknown, !isCorrect { errors.append("\(vm), but it runs on \(node?.rawValue ?? "no node")") }
@@ -83,7 +88,8 @@ struct ForecastSimulationTests {
             for vm in result.forecasts { counts[vm.cause, default: 0] += 1 }
         }
         let total = counts.values.reduce(0, +)
-        #expect(VMForecast.Cause.allCases.filter { counts[$0] == nil } == [])
+        // Only the clusters of `matchesWithHostDevices` have devices.
+        #expect(VMForecast.Cause.allCases.filter { counts[$0] == nil } == [.device])
         #expect(counts[nil, default: 0] > total / 4 && counts[.unknown, default: 0] < total / 4, "\(counts)")
     }
 
@@ -109,6 +115,19 @@ struct ForecastSimulationTests {
             unplaced += result.forecasts.count { $0.cause == .capacity }
         }
         #expect(restarted > 100 && unplaced > 10, "\(restarted) VMs restarted, and \(unplaced) lacked memory")
+    }
+
+    @Test("Every forecast also comes true with PCI devices and storage adapters")
+    func matchesWithHostDevices() async throws {
+        var (restarted, unplaced, unfenced) = (0, 0, 0)
+        for seed in Self.seeds.prefix(300) {
+            let result = try await compare(seed: seed, hasHostDevices: true)
+            #expect(result.errors == [], "seed \(seed)")
+            restarted += result.forecasts.count { $0.outcome == .restarts }
+            unplaced += result.forecasts.count { $0.cause == .device }
+            unfenced += result.forecasts.count { $0.cause == .fencing && $0.reason?.contains("storage adapter") == true }
+        }
+        #expect(restarted > 100 && unplaced > 10 && unfenced > 10, "\(restarted) restarted, \(unplaced) unplaced, \(unfenced) unfenced")
     }
 
     @Test("The comparison detects a defect", arguments: Defect.allCases)

@@ -40,6 +40,14 @@ struct AdmissionTests {
         }
     }
 
+    @Test("Passthrough refuses exactly the operations that always transfer the memory")
+    func passthrough() {
+        let refused: Set<VMOperation> = [.save, .migrate, .rescue, .replaceQEMU]
+        for operation in VMOperation.allCases {
+            #expect(operation.admission(during: .passthrough) == (refused.contains(operation) ? .refuse : .run), "\(operation)")
+        }
+    }
+
     @Test("The tables in the manual match the rule")
     func manual() throws {
         let page = Checkout.url("Docs/tasks.md")

@@ -431,7 +431,7 @@ enum Samples {
         + cases(of: Acceleration.self) + cases(of: CrashPolicy.self) + cases(of: MachinePolicy.Priority.self)
         + cases(of: APIError.Code.self) + incomingPhases + forming + status
         + validations + placement + imports + maintenance + cases(of: ValidationStatus.Phase.self) + cases(of: TestProgress.State.self)
-        + cases(of: Verdict.self) + firewall
+        + cases(of: Verdict.self) + firewall + passthrough
         + cases(of: ClusterChange.Kind.self) + cases(of: ClusterChange.Outcome.self) + cases(of: Membership.State.self)
         + cases(of: JoinState.Phase.self) + cases(of: MemberOrder.Action.self) + consoles + cases(of: UserRole.self)
         + cases(of: ClusterTask.Kind.self) + cases(of: ClusterTask.Outcome.self) + cases(of: DirectorySettings.Schema.self)

@@ -172,6 +172,22 @@ struct SomeMachinesTests {
         }
     }
 
+    @Test("Only administrators assign host devices")
+    func hostDevices() async throws {
+        try await ConsoleStage.with { (browser) async throws in
+            for path in [\VMDefinition.pciDevices, \.usbDevices] {
+                var definition = Samples.definition
+                definition[keyPath: path] = [DeviceMappingName(unchecked: "gpu")]
+                let change = ChangeMachineRequest(definition: definition, basis: nil)
+                let creation = CreateMachineRequest(definition: definition)
+                #expect(try await browser.order("/v1/machines/web/definition", change, as: "otto").body.contains("PCI and USB devices"))
+                #expect(try await browser.order("/v1/machines", creation, as: "otto").body.contains("PCI and USB devices"))
+                #expect(try await browser.order("/v1/machines/web/definition", change, as: "anna").status == 200)
+                #expect(try await browser.order("/v1/machines", creation, as: "anna").status == 200)
+            }
+        }
+    }
+
     @Test("A tag by which somebody sees machines is given and taken by administrators")
     func decisiveTags() async throws {
         try await ConsoleStage.with { (browser) async throws in

@@ -43,6 +43,21 @@ struct FailoverStormTests {
         #expect(isFound)
     }
 
+    @Test("Reservations alone never release a VM with a storage adapter", arguments: UInt64(0)..<20)
+    func storageAdapter(seed: UInt64) {
+        #expect(FailoverStorm.run(seed: seed, steps: 3_000, variant: .storageAdapter).violations == [])
+    }
+
+    @Test("The storm finds a fence that ignores a storage adapter")
+    func findsIgnoredStorageAdapter() {
+        let isFound = (UInt64(0)..<20).contains { seed in
+            FailoverStorm.run(seed: seed, steps: 3_000, variant: .storageAdapterIgnored).violations.contains {
+                $0.contains("storage adapter")
+            }
+        }
+        #expect(isFound)
+    }
+
     @Test("Seeds that nobody ran before", arguments: FreshSeeds.failover)
     func fresh(seed: UInt64) { storm(seed, steps: 3_000) }
 

@@ -20,6 +20,8 @@ public struct GuestPasswordHash: Hashable, Described, OfNoOtherMachine {
 public struct StartOutlook: Hashable, Described, OfNoOtherMachine {
     /// Why no node can start the VM, and what to do. Absent if a node can start it.
     public var warning: String?
+    /// Limits that the VM has because of its PCI and USB devices. Absent without such devices.
+    public var notes: [String]?
 
-    public init(warning: String?) { self.warning = warning }
+    public init(warning: String?, notes: [String]? = nil) { (self.warning, self.notes) = (warning, notes) }
 }

@@ -28,6 +28,7 @@ extension DefinitionReader {
         case .network: return network(root, lineOffset).map(ManifestObject.network)
         case .backupPlan: return backupPlan(root, lineOffset).map(ManifestObject.backupPlan)
         case .ruleSet: return ruleSet(root, lineOffset).map(ManifestObject.ruleSet)
+        case .deviceMapping: return nil
         }
     }
 

@@ -50,7 +50,7 @@ extension FailoverCoordinator {
         let underWay = Set(migrations.filter { $0.record == nil }.map(\.order.vm))
         let staying = running.compactMap { state.machines[$0.machine.name] }.filter { !underWay.contains($0.name) }
         // The node itself shuts them down; see `ClusterFollower.shutDownForDraining`.
-        for machine in staying where machine.policy?.departure == .stop && !machine.isSavedByDrain(of: node) {
+        for machine in staying where machine.stopsForDrain && !machine.isSavedByDrain(of: node) {
             let since = departures[machine.name]?.since ?? clock.now
             departures[machine.name, default: Departure()].since = since
             guard clock.now - since > .seconds(60) else { continue }
@@ -60,7 +60,7 @@ extension FailoverCoordinator {
             )
         }
         let memory = Dictionary(running.map { ($0.machine.name, $0) }) { $1 }.compactMapValues(\.dynamicMemory)
-        let leaving = staying.filter { $0.policy?.departure != .stop }.sorted { $0.name < $1.name }
+        let leaving = staying.filter { !$0.stopsForDrain }.sorted { $0.name < $1.name }
             .map { $0.migrating(with: memory[$0.name]) }
         let enlarged = Set(running.filter { $0.hasEnlargedQueues == true }.map(\.machine.name))
         let failures = await migrate(leaving, enlarged: enlarged, off: node, state, history: migrations.compactMap(\.record))

@@ -71,10 +71,14 @@ extension FailoverCoordinator {
             // A watchdog's time starts only after the other levels have been tried.
             let telling = Self.telling + (state.nodes[node]?.untilReset ?? .zero)
             guard clock.now - since >= telling, await isLost(node) else { return }
-            let problem =
-                state.nfsVolumes.isEmpty || state.needsPartialFence(node)
-                ? "The VMs of \(name) cannot fail over because \(name) is not fenced and may still write to the volumes. "
+            let remaining =
+                state.nfsVolumes.isEmpty
+                ? "\(name) may still write through a storage adapter, so it cannot be evicted, and VMs with one cannot fail over. "
                 : "\(name) may still write to the volumes on NFS, so it cannot be evicted, and its VMs there cannot fail over. "
+            let problem =
+                !state.needsPowerFence(node) || state.needsPartialFence(node)
+                ? "The VMs of \(name) cannot fail over because \(name) is not fenced and may still write to the volumes. "
+                : remaining
             let sentence =
                 problem + "See troubleshooting.md: A VM does not fail over. If you are sure that \(name) is powered off, confirm it with: "
                 + "apus node confirm-off \(name)"
@@ -88,11 +92,14 @@ extension FailoverCoordinator {
     /// - Returns: What proved it, for the history.
     private func prove(_ node: NodeID, _ state: ClusterState, reason: LostNodeAssessment.FenceReason) async throws -> String {
         let hasNFS = !state.nfsVolumes.isEmpty
-        var attempt = FencingAttempt(levels: state.fencingLevels(of: node), hasNFS: hasNFS)
+        var attempt = FencingAttempt(
+            levels: state.fencingLevels(of: node), hasNFS: hasNFS, hasStorageAdapter: !state.vmsWithStorageAdapters(on: node).isEmpty)
         var isOff = false
         while let (level, isLast) = attempt.next {
             // A stalled volume must not delay a working fence device. The watchdog level repeats an incomplete request.
-            if level == .agent, hasNFS { await withTimeout(.seconds(1)) { await self.startWatchdogWait(for: node, state) } }
+            if level == .agent, state.needsPowerFence(node) {
+                await withTimeout(.seconds(1)) { await self.startWatchdogWait(for: node, state) }
+            }
             let outcome: FencingOutcome
             do {
                 outcome =
@@ -108,7 +115,7 @@ extension FailoverCoordinator {
             attempt.note(outcome, of: level)
             if case .proven = outcome, level != .reservations { isOff = true }
             guard case .proven(let proof) = outcome, !isOff, state.needsPartialFence(node) else { continue }
-            // The VMs on other volumes do not wait for the power-off or the reset that NFS needs.
+            // The other VMs do not wait for the power-off or the reset that NFS and storage adapters need.
             try await heartbeats.awaitLeaseEnd(of: node, in: state)
             let why = [reason.explanation, proof].compactMap(\.self).joined(separator: " ")
             let entry = await log.submit(.recordPartialFence(node: node, reason: why, loss: state.nodes[node]?.lossIndex))

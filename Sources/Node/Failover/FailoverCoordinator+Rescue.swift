@@ -56,7 +56,12 @@ extension FailoverCoordinator {
         because reason: (NodeName) -> String
     ) async {
         guard let name = state.nodes[node]?.name, let underWay = try? await nodes.migratingMachines(on: name) else { return }
-        let leaving = machines.filter { !underWay.contains($0.name) }.map { $0.migrating(with: nil) }
+        for vm in machines where vm.machine.definition.hasHostDevices {
+            await noteStay(vm.name, of: node, state, because: VMDefinition.migrationRefusal(ofPassthroughVM: vm.name))
+        }
+        let leaving = machines.filter { !underWay.contains($0.name) && !$0.machine.definition.hasHostDevices }.map {
+            $0.migrating(with: nil)
+        }
         let placement = place(
             leaving, on: able, beside: state.machines.values, images: state.images ?? [:], ruleSets: state.ruleSets ?? [:])
         for machine in leaving.map(\.name).sorted() {

@@ -114,7 +114,9 @@ extension FailoverCoordinator {
     private func drainObstacle(of node: ClusterNode, _ state: ClusterState) async -> String? {
         guard let known = try? await nodes.machines(on: node.name) else { return nil }
         let running = Set(known.filter { $0.runs(on: node) }.map(\.machine.name))
-        return state.obstacle(toDraining: node.id, running: running, facts: await facts(state, ofPaused: true))
+        return state.obstacle(
+            toDraining: node.id, running: running, facts: await facts(state, ofPaused: true), restartsVMs: state.update?.restartsVMs == true
+        )
     }
 
     /// Also when it does not say: draining a node that has none is soon over.

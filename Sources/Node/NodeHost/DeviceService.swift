@@ -19,7 +19,7 @@ package struct DeviceService: NodeComponent {
         Route(Endpoints.devices) { service, _ in await service.devices() },
     ]
 
-    private func devices() async -> [NodeDevices] {
+    package func devices() async -> [NodeDevices] {
         async let own = ownDevices()
         let replies = await peers.askAll(waiting: .seconds(8)) { (peer) async throws(APIError) in try await peer.call(Endpoints.ownDevices)
         }

@@ -40,6 +40,7 @@ extension NodeService {
         add(ImportService.routes) { try $0.requireCluster().imports }
         add(NetworkService.routes) { try $0.requireCluster().networks }
         add(FirewallService.routes) { try $0.requireCluster().firewall }
+        add(DeviceMappingService.routes) { try $0.requireCluster().deviceMappings }
         add(ShareService.routes) { try $0.requireCluster().shares }
         add(EncryptionService.routes) { try $0.requireCluster().encryption }
         add(DeviceService.routes) { DeviceService(environment: $0.environment) }

@@ -48,6 +48,7 @@ public struct NodeService: Service {
         let replication: ReplicationService
         let networks: NetworkService
         let firewall: FirewallService
+        let deviceMappings: DeviceMappingService
         let shares: ShareService
         let encryption: EncryptionService
         let notifications: NotificationService
@@ -121,6 +122,7 @@ public struct NodeService: Service {
                 membership: membership, sites: sites, users: users, backups: backups, replication: replication,
                 networks: NetworkService(environment: environment, context: context, host: networks, storage: storage, machines: machines),
                 firewall: FirewallService(environment: environment, context: context),
+                deviceMappings: DeviceMappingService(environment: environment, context: context, machines: machines),
                 shares: ShareService(environment: environment, context: context),
                 encryption: EncryptionService(environment: environment, context: context),
                 notifications: NotificationService(environment: environment, context: context),

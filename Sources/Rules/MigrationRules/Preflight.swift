@@ -53,6 +53,7 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
         reasons.append("\(vm) is already on \(destination). Specify another node with --to.")
         return reasons
     }
+    if facts.machine.definition.hasHostDevices, facts.state != .stopped { return [VMDefinition.migrationRefusal(ofPassthroughVM: vm)] }
     if facts.isMigrating {
         reasons.append("\(vm) is already being migrated. Wait for the migration, or cancel it with: apus vm migrate \(vm) --cancel")
     }
@@ -128,6 +129,7 @@ public func refusals(
             "QEMU \(node.qemuVersion) on \(destination) does not support machine type \(definition.machineType). "
                 + "Install the same QEMU version as on the source node, or a newer one.")
     }
+    if let shortage = node.deviceShortage(for: definition) { reasons.append("\(destination) \(shortage). See: apus device list") }
     if let layout = guest?.layout, !(node.layouts ?? [1]).contains(layout) {
         reasons.append(unknownDevices(of: vm, on: destination))
     }

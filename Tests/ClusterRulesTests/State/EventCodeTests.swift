@@ -62,6 +62,7 @@ struct EventCodeTests {
         events += try DynamicMemoryRulesTests.events()
         events += try DirectoryUserTests.events()
         events += try FirewallStateTests.events()
+        events += try PassthroughRulesTests.events()
         // A cluster is created at level 1.
         #expect(
             Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue))

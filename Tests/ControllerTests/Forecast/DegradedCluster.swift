@@ -8,6 +8,7 @@ struct DegradedCluster {
     struct Host {
         var freeMiB: Int
         var reclaimableMiB = 0
+        var freeDevices: [DeviceMappingName: Int] = [:]
         var disconnected: Set<DiskID> = []
         /// Volumes that are connected, but do not respond.
         var hanging: Set<DiskID> = []
@@ -24,6 +25,7 @@ struct DegradedCluster {
 
     static let volumes = [DiskID("naa.0002"), DiskID("naa.0003")]
     private static let kernel = "/srv/vmlinuz"
+    static let adapters = DeviceMappingName(unchecked: "hba")
 
     var state = ClusterState()
     private(set) var hosts: [NodeID: Host] = [:]
@@ -111,6 +113,21 @@ struct DegradedCluster {
         }
     }
 
+    /// Gives each host up to two free GPUs and storage adapters, and half of the VMs one or two of them.
+    mutating func addHostDevices() {
+        let names = [DeviceMappingName(unchecked: "gpu"), Self.adapters]
+        for name in names {
+            let mapping = DeviceMapping(name: name, kind: .pci, needsPowerFencing: name == Self.adapters)
+            state.deviceMappings = (state.deviceMappings ?? [:]).merging([name: mapping]) { $1 }
+            for id in hosts.keys.sorted() { hosts[id]?.freeDevices[name] = random.below(3) }
+        }
+        for name in state.machines.keys.sorted() where random.chance(500) {
+            let devices = (0...random.below(2)).map { _ in names[random.below(2)] }
+            state.machines[name]?.machine.definition.pciDevices = devices
+            state.machines[name]?.planned?.pciDevices = devices
+        }
+    }
+
     private mutating func degrade(_ node: NodeID) {
         let (disk, fault) = (Self.volumes[random.below(2)], Fault.allCases[random.below(Fault.allCases.count)])
         switch random.below(20) {
@@ -136,6 +153,7 @@ struct DegradedCluster {
             disks: Self.volumes.filter { !host.disconnected.contains($0) }, machinesRunning: 0, acceptsPostCopy: true,
             unlinkedBridges: has(.uplink, id) ? ["br0"] : nil, cpuFeatures: has(.cpuFeature, id) ? [] : ["avx2"])
         if host.reclaimableMiB > 0 { facts.memoryReclaimableMiB = host.reclaimableMiB }
+        if !host.freeDevices.isEmpty { facts.freeDevices = host.freeDevices }
         if has(.kvm, id) { facts.accelerationProblem = "no device" }
         guard !has(.olderVersion, id) else { return facts }
         if has(.bridgeDown, id) { facts.bridgeFaults = ["br0": BridgeFault(.down)] }
@@ -190,6 +208,10 @@ struct DegradedCluster {
             host.faults.isDisjoint(with: fatal), host.reaches(vm.machine.ownershipSlot.disk),
             host.freeMiB + host.reclaimableMiB >= neededMiB
         else { return false }
+        var free = host.freeDevices
+        for name in definition.hostDevices { free[name, default: 0] -= 1 }
+        guard free.values.allSatisfy({ $0 >= 0 }) else { return false }
+        hosts[vm.owner]?.freeDevices = free
         hosts[vm.owner]?.freeMiB -= neededMiB
         return true
     }

@@ -22,6 +22,7 @@ public enum ConfigurationKind: String, CaseIterable, Described {
     case vm, network
     case backupPlan = "backup-plan"
     case ruleSet = "rule-set"
+    case deviceMapping = "device-mapping"
 }
 
 /// A request to bring the cluster to the state that files describe.

@@ -84,7 +84,10 @@ public struct PauseNodeRequest: Hashable, Described {
     public var drain: Bool
     /// Pause the node only until it next comes up. VMs that cannot migrate are shut down. They start again when the node is back.
     public var untilUp: Bool?
-    public init(drain: Bool, untilUp: Bool? = nil) {
+    /// If true, the drain shuts down VMs with PCI or USB devices and restarts them elsewhere. Otherwise they prevent the drain.
+    public var restartsVMs: Bool?
+    public init(drain: Bool, untilUp: Bool? = nil, restartsVMs: Bool? = nil) {
+        self.restartsVMs = restartsVMs
         self.drain = drain
         self.untilUp = untilUp
     }

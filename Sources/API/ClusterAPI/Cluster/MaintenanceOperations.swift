@@ -14,7 +14,10 @@ public struct UpdateClusterRequest: Hashable, Described {
     public var release: String?
     /// Nodes to update. Absent for all nodes.
     public var nodes: [NodeName]?
-    public init(packages: String?, release: String? = nil, nodes: [NodeName]? = nil) {
+    /// If true, VMs with PCI or USB devices are shut down for each drain and restarted. Otherwise they prevent the update.
+    public var restartsVMs: Bool?
+    public init(packages: String?, release: String? = nil, nodes: [NodeName]? = nil, restartsVMs: Bool? = nil) {
+        self.restartsVMs = restartsVMs
         self.packages = packages
         self.release = release
         self.nodes = nodes

@@ -8,6 +8,8 @@ public struct NodeDevices: Hashable, Described {
     public var interfaces: [NodeInterface]?
     /// Disks of the host's kernel. Absent if they cannot be listed.
     public var disks: [NodeDisk]?
+    /// PCI functions and USB devices. Absent if they cannot be listed.
+    public var passthrough: [HostDevice]?
     /// Why the interfaces or the disks cannot be listed.
     public var problem: String?
 

@@ -33,6 +33,7 @@ extension Endpoints {
             object(setReceiver) { "receiver \($0.receiver.name)" },
             object(setNetwork) { "network \($0.name)" },
             object(setRuleSet) { "rule set \($0.name)" },
+            object(setDeviceMapping) { "device mapping \($0.name)" },
             object(changeHostNetwork) { $0.take.map { "interface \($0)" } ?? "this node" },
             object(startValidation) { $0.nodes.isEmpty ? "cluster" : "nodes " + abbreviatedList($0.nodes.map(\.rawValue), showing: 20) },
             object(apply) { "files " + abbreviatedList($0.files.map(\.name), showing: 20) },

@@ -3,9 +3,11 @@ import ClusterModel
 /// The devices of the hosts, and the file shares that they mount.
 extension Endpoints {
     public static let ownDevices = Endpoint<NoContent, NodeDevices>(
-        .get, "/v1/node/devices", "List the network interfaces and disks of this host", for: .operators, deadline: .seconds(30))
+        .get, "/v1/node/devices", "List the network interfaces, disks, and PCI and USB devices of this host", for: .operators,
+        deadline: .seconds(30))
     public static let devices = Endpoint<NoContent, [NodeDevices]>(
-        .get, "/v1/cluster/devices", "List the network interfaces and disks of every node", for: .operators, deadline: .seconds(30))
+        .get, "/v1/cluster/devices", "List the network interfaces, disks, and PCI and USB devices of every node", for: .operators,
+        deadline: .seconds(30))
 
     public static let shares = Endpoint<NoContent, [ShareStatus]>(
         .get, "/v1/cluster/shares", "List the file shares and their state on each node", for: .operators, deadline: .seconds(15))

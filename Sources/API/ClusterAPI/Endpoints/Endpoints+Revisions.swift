@@ -14,7 +14,7 @@ extension EndpointDescription {
         Endpoints.setBackupPlan.description, Endpoints.setSite.description, Endpoints.addReplicas.description,
         Endpoints.setFenceDevice.description, Endpoints.setFencingOrder.description, Endpoints.setQuorum.description,
         Endpoints.setMemory.description, Endpoints.setBalancing.description, Endpoints.setRehearsal.description,
-        Endpoints.setDirectory.description, Endpoints.setRuleSet.description,
+        Endpoints.setDirectory.description, Endpoints.setRuleSet.description, Endpoints.setDeviceMapping.description,
     ]
 
     /// Parses the revision header of a request to this endpoint.

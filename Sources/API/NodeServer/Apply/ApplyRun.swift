@@ -83,6 +83,7 @@ struct ApplyRun: Sendable {
         guard scope.caller.may(call: call.endpoint) else { throw scope.caller.refusal(of: call.endpoint) }
         if let creation = call.body as? CreateMachineRequest {
             try await scope.requireMayName(creation.hostFiles)
+            try scope.requireMayAssignDevices(creation.definition)
             try await scope.requireMayTag(Set(creation.definition.tags ?? []))
         } else if let change = call.body as? ChangeMachineRequest {
             try await scope.requireMayName(change.definition.hostFiles)

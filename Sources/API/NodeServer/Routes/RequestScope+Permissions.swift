@@ -18,6 +18,12 @@ extension RequestScope {
         if !files.isSubset(of: known) { try requireAdministrator(to: "specify a file on a node") }
     }
 
+    /// A guest controls a host device directly, so only administrators change the device lists. Another VM's devices give no right.
+    func requireMayAssignDevices(_ definition: VMDefinition, replacing old: VMDefinition? = nil) throws(APIError) {
+        guard DeviceKind.allCases.contains(where: { definition.hostDevices($0) != old?.hostDevices($0) ?? [] }) else { return }
+        try requireAdministrator(to: "assign or remove PCI and USB devices")
+    }
+
     /// Some users see the machines with a tag, so it is for administrators to say which those are.
     func requireMayTag(_ tags: Set<MachineTag>) async throws {
         guard !tags.isEmpty, case .user(_, let role, _) = caller, role < .administrator else { return }
@@ -53,6 +59,10 @@ extension RequestScope {
         guard case .user(let user, let role, let sight) = caller, role < .administrator else { return request }
         let status = try await node.call(Endpoints.machine, call.text("name"))
         let now = status.planned ?? status.machine.definition
+        try requireMayAssignDevices(request.definition, replacing: now)
+        var request = request
+        // The request must not restore a device that an administrator removes meanwhile.
+        if now.hasHostDevices, request.basis == nil { request.basis = now }
         let changed = Set(now.tags ?? []).symmetricDifference(request.definition.tags ?? [])
         guard let sight else {
             try await requireMayTag(changed)
@@ -74,7 +84,6 @@ extension RequestScope {
         if request.definition.changesFirewall(of: now) { throw Self.refusal(of: "change the firewall of a VM", to: user) }
         let images = Set((request.definition.cdroms ?? []).compactMap(\.image)).subtracting(sight.images).sorted()
         if let image = images.first { throw Self.refusal(of: "insert the image \(image) into a CD-ROM drive", to: user) }
-        var request = request
         request.definition.keepSecrets(of: now)
         request.basis?.keepSecrets(of: now)
         // An administrator who takes the tag away meanwhile has the last word.

@@ -39,6 +39,7 @@ extension Routes {
         [
             before(Endpoints.createMachine) { scope, call in
                 try await scope.requireMayName(call.body.hostFiles)
+                try scope.requireMayAssignDevices(call.body.definition)
                 try await scope.requireMayTag(Set(call.body.definition.tags ?? []))
             },
             before(Endpoints.deployTemplate) { try await $0.requireMayDeploy($1.body) },

@@ -110,9 +110,10 @@ extension MembershipService {
         // This one last: whoever watches sees the others.
         let own = state.node(named: node)?.id
         let nodes = chosen.sorted { ($0 == own ? 1 : 0, $0) < ($1 == own ? 1 : 0, $1) }
-        let update = ClusterUpdate(
+        var update = ClusterUpdate(
             id: UUID(), nodes: nodes, packages: request.packages, release: request.release,
             isForSome: nodes.count < state.nodes.count ? true : nil, beganAt: WallTime(Date()))
+        if request.restartsVMs == true, state.hasLevel(ClusterState.passthroughLevel) { update.restartsVMs = true }
         try await context.engine.propose(.beginUpdate(update: update), requestedBy: requester)
         return Self.status(try await openState(), since: state.lastEventID)
     }

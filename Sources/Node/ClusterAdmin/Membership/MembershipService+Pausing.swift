@@ -11,7 +11,7 @@ extension MembershipService {
     public func pauseNode(_ target: NodeName, _ request: PauseNodeRequest) async throws(APIError) -> ClusterChange {
         let node = try await self.node(named: target)
         // A host that shuts down stops the VMs that cannot leave it.
-        if request.drain, request.untilUp != true { try await requireDrainable(node) }
+        if request.drain, request.untilUp != true { try await requireDrainable(node, restartsVMs: request.restartsVMs == true) }
         let (context, engine, by) = (context, context.engine, requester)
         let resume: @Sendable (Job) async throws(APIError) -> Void = { (_) async throws(APIError) in
             _ = try await self.resumeNode(target, ResumeNodeRequest(failback: false))
@@ -31,14 +31,16 @@ extension MembershipService {
     }
 
     /// Refuses a drain that can never complete, before the node is paused.
-    private func requireDrainable(_ node: ClusterNode) async throws(APIError) {
+    private func requireDrainable(_ node: ClusterNode, restartsVMs: Bool) async throws(APIError) {
         let state = try await openState()
         let facts = state.nodes.count > 1 ? try await machines.factsOfTakers(in: state) : [:]
         // The nodes are asked for their VMs only if the answer matters.
         let owned = Set(state.machines(ownedBy: node.id).map(\.name))
-        guard state.obstacle(toDraining: node.id, running: owned, facts: facts) != nil else { return }
+        guard state.obstacle(toDraining: node.id, running: owned, facts: facts, restartsVMs: restartsVMs) != nil else { return }
         let running = try await machines.machines().filter { $0.owner == node.name && $0.processID != nil }.map(\.machine.name)
-        if let obstacle = state.obstacle(toDraining: node.id, running: Set(running), facts: facts) { throw error(.refused, obstacle) }
+        if let obstacle = state.obstacle(toDraining: node.id, running: Set(running), facts: facts, restartsVMs: restartsVMs) {
+            throw error(.refused, obstacle)
+        }
     }
 
     /// Tells which machines have left, and why others have not, until none is left.

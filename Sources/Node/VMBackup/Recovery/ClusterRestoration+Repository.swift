@@ -30,6 +30,7 @@ extension ClusterRestoration {
         for advice in backup.missingShareAdvice(in: try await state()) { await report("Warning: \(advice)") }
         try await restoreNetworks()
         try await restoreRuleSets()
+        try await restoreDeviceMappings()
         try await restorePeople()
         if try await state().machines.isEmpty { try await restoreSettings() }
         let (found, unreadable) = try await catalog.allBackups(in: try await state())
@@ -91,6 +92,10 @@ extension ClusterRestoration {
             }
             await report("Restoring \(name) from backup \(found.kept.summary).")
             _ = try await machines.create(name, from: found, volume: nil, isLazy: false)
+            if former.startDefinition.hasHostDevices {
+                await report(
+                    "Warning: \(name) is restored without its PCI and USB devices. Check `apus device list`, and assign them again.")
+            }
         }
         let state = try await state()
         guard var policy = former.policy, let restored = state.machines[name], restored.machine.definition.id == id, restored.policy == nil

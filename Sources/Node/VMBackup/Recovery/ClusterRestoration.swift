@@ -101,6 +101,7 @@ package struct ClusterRestoration: Sendable {
         }
         try await restoreNetworks()
         try await restoreRuleSets()
+        try await restoreDeviceMappings()
         let state = try await state()
         guard let own = environment.registry.nodeID else { return }
         // Before those that are there now: they may have the same names.
@@ -173,6 +174,17 @@ package struct ClusterRestoration: Sendable {
         let state = try await state()
         for set in backup.ruleSets ?? [] where state.ruleSets?[set.name] == nil {
             try await order(.setRuleSet(ruleSet: set)) { $0.ruleSets?[set.name] != nil }
+        }
+    }
+
+    /// Restores the device mappings, with the devices of the nodes that this cluster has. Each node compares a device before it binds it.
+    func restoreDeviceMappings() async throws {
+        for var mapping in backup.deviceMappings ?? [] {
+            let (state, name) = (try await state(), mapping.name)
+            guard state.deviceMappings?[name] == nil else { continue }
+            let used = (state.deviceMappings ?? [:]).values.flatMap(\.entries)
+            mapping.entries.removeAll { state.node(named: $0.node) == nil || used.contains(where: $0.overlaps) }
+            try await order(.setDeviceMapping(mapping: mapping)) { $0.deviceMappings?[name] != nil }
         }
     }
 

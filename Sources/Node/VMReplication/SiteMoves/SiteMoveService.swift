@@ -102,6 +102,9 @@ struct SiteMoveService: SitePart, OwnerRouting {
             }
         } catch { throw self.error(.refused, "\(error)") }
         if let problem = state.missingRuleSetProblem(of: definition) { throw error(.refused, "At site \(label): \(problem)") }
+        if let problem = state.deviceMappingProblem(of: definition, isReplicated: true) {
+            throw error(.refused, "At site \(label): \(problem)")
+        }
         let sets = state.ruleSets ?? [:]
         let owners = replica?.policy?.possibleOwners ?? []
         let candidates = try await factsOfTakers(in: state).filter {

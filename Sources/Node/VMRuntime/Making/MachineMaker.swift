@@ -120,6 +120,14 @@ package actor MachineMaker: MachinePart {
     /// Adds the settings that the request leaves to the cluster.
     private func definition(for requested: VMDefinition, _ plan: CreationPlan) async throws(APIError) -> VMDefinition {
         var definition = await withKnownFilters(requested)
+        switch plan {
+        case .replica: break
+        case .clone, .backup, .testCopy: definition = definition.withHostDevices(of: nil)
+        case .importing where definition.hasHostDevices:
+            throw error(.invalid, "An import cannot assign PCI or USB devices. Assign them after the import. See: apus vm set --help")
+        case .blank, .images, .importing:
+            if let problem = await registry.state?.assignmentProblem(in: definition, replacing: nil) { throw error(.invalid, problem) }
+        }
         try requireCluster(forHardwareOf: definition)
         // A copy keeps the names of missing rule sets, and cannot start until they exist.
         if !plan.isCopy, let problem = await registry.state?.unknownRuleSetProblem(in: definition, replacing: nil) {

@@ -49,7 +49,7 @@ package struct DiskExchange: Sendable {
             restored.interfaces[index].mac = adapter.mac
             restored.interfaces[index].addresses = adapter.addresses
         }
-        restored = restored.keepingFirewall(of: vm.stored.machine.definition)
+        restored = restored.keepingFirewall(of: vm.stored.machine.definition).withHostDevices(of: vm.stored.machine.definition)
         let note =
             "\(name) was restored in place from backup \(backup.summary). "
             + "The deleted VM \(staging.id.uuidString.lowercased()) has the replaced disks."

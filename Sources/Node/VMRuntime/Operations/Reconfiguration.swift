@@ -36,6 +36,9 @@ package enum Reconfiguration {
         }
         if let obstacle = current.encryptionObstacle(toBecoming: request.definition) { throw vm.error(.invalid, obstacle) }
         if let problem = state.unknownRuleSetProblem(in: request.definition, replacing: current) { throw vm.error(.invalid, problem) }
+        if let problem = state.assignmentProblem(in: request.definition, replacing: inLog.planned ?? current) {
+            throw vm.error(.invalid, problem)
+        }
         var wanted = try await vm.choosingProcessor(
             await vm.withKnownFilters(request.definition.matching(inLog.machine.encryption)), current: inLog.planned ?? current)
         wanted.name = name

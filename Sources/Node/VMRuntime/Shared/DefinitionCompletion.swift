@@ -50,7 +50,7 @@ extension MachinePart {
         guard definition.level >= ClusterState.hardwareLevel else { return }
         let message =
             "A fixed list of nodes does not support disk buses, adapter models, network boot, templates, hot-add, secureBoot, tpm, "
-            + "dynamic memory or firewall settings. Omit these settings, or create a cluster: apus cluster create NAME"
+            + "dynamic memory, passthrough or firewall settings. Omit these settings, or create a cluster: apus cluster create NAME"
         try registry.requireReplication(or: error(.invalid, message))
     }
 

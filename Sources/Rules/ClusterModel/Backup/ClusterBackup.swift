@@ -28,6 +28,8 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
     public var networks: [ClusterNetwork]?
     /// The firewall rule sets; nil for none.
     public var ruleSets: [FirewallRuleSet]?
+    /// The device mappings; nil for none.
+    public var deviceMappings: [DeviceMapping]?
     /// The directory settings, without the bind password; nil for none.
     public var directory: DirectorySettings?
     /// The same. Repository keys and logins are not included.
@@ -72,6 +74,7 @@ public struct ClusterBackup: Hashable, Sendable, Codable {
         sites = state.sites.flatMap { $0.peers.isEmpty ? nil : $0.peers.values.sorted { $0.name < $1.name } }
         networks = state.machineNetworks.flatMap { $0.isEmpty ? nil : $0.values.sorted { $0.name < $1.name } }
         ruleSets = state.ruleSets?.values.sorted { $0.name < $1.name }
+        deviceMappings = state.deviceMappings?.values.sorted { $0.name < $1.name }
         backupPlans = state.backups.flatMap {
             $0.plans.isEmpty ? nil : $0.plans.values.map { state.addingS3Settings(to: $0.plan) }.sorted { $0.name < $1.name }
         }

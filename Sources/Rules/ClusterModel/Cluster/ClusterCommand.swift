@@ -166,6 +166,10 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case setRuleSet(ruleSet: FirewallRuleSet)
     /// Rejected while a network adapter names the set. From level 25 on.
     case removeRuleSet(name: RuleSetName)
+    /// Adds a device mapping, or replaces the one with that name. From level 25 on.
+    case setDeviceMapping(mapping: DeviceMapping)
+    /// Rejected while a VM names the mapping. From level 25 on.
+    case removeDeviceMapping(name: DeviceMappingName)
     /// Adds a file share, or replaces the one with that name. From level 23 on.
     case setShare(record: ShareRecord)
     /// Rejected while the share stores a volume, the witness or a backup repository. From level 23 on.
@@ -221,6 +225,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .changeDirectory: ClusterState.directoryLevel
         case .setNetwork, .removeNetwork: 8
         case .setRuleSet, .removeRuleSet: ClusterState.firewallLevel
+        case .setDeviceMapping, .removeDeviceMapping: ClusterState.passthroughLevel
         case .setShare(let record) where record.share.use == .volumes: ClusterState.nfsLevel
         case .recordPartialFence, .changeVolume(.addBackend(_, .nfs)): ClusterState.nfsLevel
         case .changeEncryption: ClusterState.encryptionLevel

@@ -41,6 +41,8 @@ public struct ClusterState: Hashable, Sendable, Codable {
     public var machineNetworks: [NetworkName: ClusterNetwork]?
     /// The firewall rule sets; nil for none. From level 25 on.
     public var ruleSets: [RuleSetName: FirewallRuleSet]?
+    /// The mappings for PCI and USB passthrough; nil for none. From level 25 on.
+    public var deviceMappings: [DeviceMappingName: DeviceMapping]?
     /// The file shares that every node mounts; nil until the first one. From level 23 on.
     public var shares: [ShareName: ShareRecord]?
     /// nil until the first pairing. From level 15 on.

@@ -11,6 +11,8 @@ public struct ClusterUpdate: Hashable, Sendable, Codable {
     public var release: String?
     /// Not all nodes were to be done. From level 7 on; nil for no.
     public var isForSome: Bool?
+    /// True if the drains may shut down VMs with host devices; otherwise nil. From level 25 on.
+    public var restartsVMs: Bool?
     public var beganAt: WallTime
     /// Nodes that were paused before, and stay so.
     public var paused: [NodeID] = []
@@ -24,7 +26,7 @@ public struct ClusterUpdate: Hashable, Sendable, Codable {
     /// The ``problem`` of a canceled update. Older nodes write the same text, so do not reword it.
     public static func cancellation(by user: String) -> String { "\(user) canceled the update." }
     /// Of the command that begins it.
-    var level: Int { release == nil && isForSome == nil ? 5 : 7 }
+    var level: Int { restartsVMs != nil ? ClusterState.passthroughLevel : release == nil && isForSome == nil ? 5 : 7 }
 
     public init(id: UUID, nodes: [NodeID], packages: String?, release: String? = nil, isForSome: Bool? = nil, beganAt: WallTime) {
         self.id = id

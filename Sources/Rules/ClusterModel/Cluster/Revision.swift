@@ -40,6 +40,7 @@ public enum SettingsKey: Hashable, Sendable, Codable {
     case receiverSecret(name: ReceiverName)
     case network(name: NetworkName)
     case ruleSet(name: RuleSetName)
+    case deviceMapping(name: DeviceMappingName)
     case backupPlan(name: BackupPlanName)
     case site(name: SiteName)
     case replication(vm: VMName)
@@ -70,6 +71,7 @@ extension ClusterState {
         case .receiverSecret(let name): Revision(of: receivers?[name]?.receiver)
         case .network(let name): Revision(of: machineNetworks?[name])
         case .ruleSet(let name): Revision(of: ruleSets?[name])
+        case .deviceMapping(let name): Revision(of: deviceMappings?[name])
         case .backupPlan(let name): Revision(of: backups?.plans[name]?.plan)
         case .site(let name): sites?.peers[name]?.revision ?? .absent
         case .replication(let vm): Revision(of: machines[vm]?.replication?.settings)

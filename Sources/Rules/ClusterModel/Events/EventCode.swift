@@ -19,6 +19,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case nodeFenceRequested = "node-fence-requested"
     case nodeFenced = "node-fenced"
     case nodePartlyFenced = "node-partly-fenced"
+    case nodeAwaitsPowerFence = "node-awaits-power-fence"
     case nodeConfirmedOff = "node-confirmed-off"
     case nodeQuarantined = "node-quarantined"
     case nodeQuarantineEnded = "node-quarantine-ended"
@@ -56,6 +57,8 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case networkRemoved = "network-removed"
     case ruleSetConfigured = "rule-set-configured"
     case ruleSetRemoved = "rule-set-removed"
+    case deviceMappingSet = "device-mapping-set"
+    case deviceMappingRemoved = "device-mapping-removed"
     case shareSet = "share-set"
     case shareRemoved = "share-removed"
     case siteTokenCreated = "site-token-created"
@@ -185,6 +188,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
             .updateStarted, .updateCompleted, .updateFailed, .nodeUpdated:
             .noted
         case .ruleSetConfigured, .ruleSetRemoved: .noted
+        case .deviceMappingSet, .deviceMappingRemoved, .nodeAwaitsPowerFence: .noted
         case .memoryOvercommitSet: .memoryChanged
         case .balloonVerified, .balloonFailed: .noted
         case .shareSet, .shareRemoved, .nodePartlyFenced: .noted

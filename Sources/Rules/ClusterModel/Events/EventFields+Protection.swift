@@ -26,6 +26,7 @@ extension ProtectionProblem.Kind {
         case .replica: "recent replica of"
         case .firewall: "firewall of"
         case .memory: "memory of"
+        case .device: "mapped device on"
         }
     }
 }

@@ -52,6 +52,8 @@ struct EventText {
         case .nodeFenceRequested: "Fencing of \(f.node) was requested."
         case .nodeFenced: "\(f.node) was fenced."
         case .nodePartlyFenced: "\(f.node) was fenced from all volumes except those on NFS. Its VMs on the other volumes fail over."
+        case .nodeAwaitsPowerFence:
+            "\(f.node) was fenced by reservations. These VMs fail over only after it is powered off or reset: \(f.vms)."
         case .nodeConfirmedOff: "An administrator confirmed that \(f.node) is powered off. Apus did not verify this."
         case .nodeQuarantineEnded: "The quarantine of \(f.node) ended because the node has been up for \(f.minutes) minutes."
         case .nodeQuarantined where f["minutes"] != nil:
@@ -97,6 +99,8 @@ struct EventText {
         case .ruleSetConfigured:
             "Rule set \(f.ruleSet) was configured (rules: \(f.rules), tags: \(f["tags"] ?? "none"))."
         case .ruleSetRemoved: "Rule set \(f.ruleSet) was removed."
+        case .deviceMappingSet: "Device mapping \(f.mapping) was configured (devices: \(f.devices))."
+        case .deviceMappingRemoved: "Device mapping \(f.mapping) was removed."
         case .shareSet: "Share \(f.share) was configured: \(f.source)."
         case .volumeEncryptionSet: "Volume \(f.volume) \(f.isTrue("required") ? "now requires" : "no longer requires") encryption."
         case .encryptionKeyAdded: "The encryption key \(f.key) \(f.isTrue("current") ? "is now the current key" : "was added")."

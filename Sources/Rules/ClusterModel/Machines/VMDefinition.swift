@@ -65,6 +65,12 @@ public struct VMDefinition: Hashable, Sendable, Codable {
     public var isTemplate: Bool?
     /// True if the disks, saved memory, UEFI variables and TPM state are encrypted; otherwise nil. From level 24 on.
     public var isEncrypted: Bool?
+    /// The device mapping of each PCI device; nil for none. A repeated name requests another device. From level 25 on.
+    public var pciDevices: [DeviceMappingName]?
+    /// The device mapping of each USB device; nil for none. From level 25 on.
+    public var usbDevices: [DeviceMappingName]?
+    /// True if the VM has a USB controller even without USB devices; otherwise nil. From level 25 on.
+    public var usb: Bool?
 
     public init(
         name: VMName, id: UUID, memoryMiB: Int, vcpus: Int, cpuModel: String, machineType: String, firmware: Firmware,

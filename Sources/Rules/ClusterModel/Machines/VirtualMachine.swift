@@ -188,6 +188,8 @@ public struct VMStatus: Hashable, Sendable, Codable {
     public var dynamicMemory: DynamicMemoryStatus?
     /// Smallest memory size with which the next start or failover can run a VM that has a minimum. Otherwise absent.
     public var startupMemoryMiB: Int?
+    /// PCI and USB devices that the running VM holds. Absent for none.
+    public var devices: [AssignedDevice]?
     /// Reason for the current state.
     public var note: String?
     /// High availability policy. Absent for the default policy, or if unknown.

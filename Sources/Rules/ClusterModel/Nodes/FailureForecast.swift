@@ -48,6 +48,8 @@ public struct VMForecast: Hashable, Sendable, Codable {
         case incompatible
         /// The suitable nodes do not have enough free memory.
         case capacity
+        /// The other nodes have no free device of one of its device mappings.
+        case device
         /// No other node accepts VMs.
         case noNode = "no-node"
         /// The other nodes cannot access its volumes, or the VM restarts on a node whose access is incomplete.

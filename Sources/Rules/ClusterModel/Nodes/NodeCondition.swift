@@ -24,6 +24,8 @@ public struct NodeCondition: Hashable, Sendable, Codable {
     public var firewallFaults: [String: NodeFault]?
     /// Faults of the dynamic memory of running VMs, by the UUID of the VM in uppercase. A blocking fault means that the guest is paused.
     public var memoryFaults: [String: NodeFault]?
+    /// Faults of mapped PCI and USB devices, by the address of their entry.
+    public var deviceFaults: [String: NodeFault]?
     /// Why the node cannot use a file share, by share name. Absent if no share has failed.
     public var shareFaults: [String: String]?
     /// Whether the node can use the fence device of another node, by node name. Untested devices are omitted.

@@ -65,6 +65,8 @@ public struct NodeFacts: Hashable, Sendable, Codable {
     public var vhostNetProblem: String?
     /// The warning about a console certificate that expires soon; nil for none.
     public var certificateWarning: String?
+    /// Number of usable devices that no VM holds, by device mapping. Absent if the node has no mapped devices.
+    public var freeDevices: [DeviceMappingName: Int]?
     /// The state of its storage, links and fencing; nil outside a cluster and from an older version.
     public var condition: NodeCondition?
     /// True if the node is the last choice for a VM. Placement sets it from the configuration, and nodes do not report it.

@@ -76,7 +76,7 @@ public struct ProtectionProblem: Hashable, Sendable, Codable {
         case systemDisk = "system-disk"
         case clusterLink = "cluster-link"
         case storagePath = "storage-path"
-        case uplink, backup, replica, firewall, memory
+        case uplink, backup, replica, firewall, memory, device
     }
 
     public var kind: Kind

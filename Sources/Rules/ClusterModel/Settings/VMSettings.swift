@@ -90,6 +90,15 @@ package enum VMSettings {
             "networks", "Network adapters", .opaque(\.interfaces[unless: []], .section, "list"), json: "interfaces", applies: .ifPossible,
             "Network adapters."),
         .init(
+            "pciDevices", "PCI devices", .list(\.pciDevices, .name("MAPPING")), level: 25,
+            "Device mappings for PCI passthrough, at most 8. Repeat a name for another device. The VM cannot migrate while it runs."),
+        .init(
+            "usbDevices", "USB devices", .list(\.usbDevices, .name("MAPPING")), level: 25, applies: .ifPossible,
+            "Device mappings for USB passthrough, at most 3. Repeat a name for another device. The VM cannot migrate while it has one."),
+        .init(
+            "usb", "USB controller", .optional(\.usb, .boolean, nilMeans: false), level: 25,
+            "Whether the VM always has a USB controller, so that USB devices can be added while it runs. Windows guests always have one."),
+        .init(
             "vnc", "Display", .value(\.vnc, .boolean), default: "false", defaultNote: "true for Windows", "Whether the VM has a display."),
         .init(
             "onCrash", "On crash", .value(\.onCrash, .choice("valid policy")), default: "restart", applies: .immediately,

@@ -8,12 +8,13 @@ extension ClusterState {
     /// - Parameters:
     ///   - running: The VMs that have a QEMU process on the node.
     ///   - facts: What is known about the other nodes.
-    public func obstacle(toDraining id: NodeID, running: Set<VMName>, facts: [NodeID: NodeFacts]) -> String? {
+    ///   - restartsVMs: Whether the user accepts that VMs with host devices are shut down.
+    public func obstacle(toDraining id: NodeID, running: Set<VMName>, facts: [NodeID: NodeFacts], restartsVMs: Bool = false) -> String? {
         let others = nodes.values.filter { $0.id != id }.sorted { $0.id < $1.id }
         let node = name(of: id)
         var blocked: [(vm: VMName, cause: String, remedy: String)] = []
         for name in running.sorted() {
-            guard let vm = machines[name], vm.owner == id, vm.desired == .running, vm.policy?.departure != .stop,
+            guard let vm = machines[name], vm.owner == id, vm.desired == .running, !vm.stopsForDrain,
                 vm.replication?.move == nil
             else { continue }
             let owners = vm.policy?.possibleOwners ?? []
@@ -28,7 +29,9 @@ extension ClusterState {
                 blocked.append((name, "No other node can run \(name): \(lack).", "See `apus vm migrate \(name) --plan`."))
             }
         }
-        guard let first = blocked.first else { return nil }
+        guard let first = blocked.first else {
+            return passthroughObstacle(toDraining: id, running: running, facts: facts, restartsVMs: restartsVMs)
+        }
         return "\(node) cannot be drained, because \(abbreviatedList(blocked.map(\.vm.rawValue))) cannot migrate. \(first.cause) "
             + "\(first.remedy) Otherwise, stop each VM first, or let the drain stop or save it: apus vm set \(first.vm) drain=stop"
     }

@@ -15,12 +15,16 @@ public struct FencingAttempt: Hashable, Sendable {
     private var left: [FencingLevel]
     private var (proofs, failures): ([String], [String]) = ([], [])
     private let hasNFS: Bool
+    private let hasStorageAdapter: Bool
     private var isProven = false
 
     /// - Parameters:
     ///   - levels: ``ClusterState/fencingLevels(of:)``.
     ///   - hasNFS: Whether the cluster has a volume on NFS. Reservations then fence the node only from the other volumes.
-    public init(levels: [FencingLevel], hasNFS: Bool = false) { (self.levels, left, self.hasNFS) = (levels, levels, hasNFS) }
+    ///   - hasStorageAdapter: Whether a VM of the node has a storage adapter, which reservations do not stop.
+    public init(levels: [FencingLevel], hasNFS: Bool = false, hasStorageAdapter: Bool = false) {
+        (self.levels, left, self.hasNFS, self.hasStorageAdapter) = (levels, levels, hasNFS, hasStorageAdapter)
+    }
 
     /// What to try next; nil when nothing is left to be done.
     ///
@@ -35,7 +39,7 @@ public struct FencingAttempt: Hashable, Sendable {
         switch outcome {
         case .proven(let why):
             proofs.append(why)
-            if level != .reservations || !hasNFS { isProven = true }
+            if level != .reservations || !hasNFS && !hasStorageAdapter { isProven = true }
         case .failed(let why): failures.append(why)
         }
     }
@@ -43,7 +47,8 @@ public struct FencingAttempt: Hashable, Sendable {
     /// Of all that was tried, for the history.
     public var outcome: FencingOutcome {
         if isProven { return .proven(proofs.joined(separator: " ")) }
-        let cause = hasNFS ? ["Only a power-off or a reset fences a node from the volumes on NFS."] : []
+        var cause = hasNFS ? ["Only a power-off or a reset fences a node from the volumes on NFS."] : []
+        if hasStorageAdapter { cause.append("Only a power-off or a reset fences a VM with a storage adapter.") }
         let advice = levels == [.reservations] ? ["The node has no fence device and no watchdog."] : []
         return .failed((cause + failures + advice).joined(separator: " "))
     }

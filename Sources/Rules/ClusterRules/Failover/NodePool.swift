@@ -37,7 +37,8 @@ struct NodePool {
     }
 
     let ids: [NodeID]
-    let facts: [NodeFacts]
+    /// The free devices decrease with each assignment.
+    private(set) var facts: [NodeFacts]
     /// Whether a VM also needs the memory of QEMU itself. A requested start counts that memory for the VMs that started before it.
     var countsOverhead = false
     private var freeMiB: [Int]
@@ -96,6 +97,9 @@ struct NodePool {
     /// Places a VM on a node.
     mutating func assign(_ machine: ClusterMachine, to index: Int) {
         freeMiB[index] -= machine.neededMemory + overheadMiB(of: machine)
+        if machine.desired == .running {
+            for name in machine.machine.definition.hostDevices { facts[index].freeDevices?[name]? -= 1 }
+        }
         joinGroups(of: machine, at: index)
     }
 
@@ -150,7 +154,14 @@ struct NodePool {
                 if unmet.cause == .network { shortfalls?[index].unlinkedAdapters += 1 }
             }
         }
-        return shortfalls
+        guard machine.machine.definition.hasHostDevices else { return shortfalls }
+        var all = shortfalls ?? Array(repeating: Shortfall(), count: ids.count)
+        for index in ids.indices where all[index].obstacle == nil {
+            all[index].obstacle = facts[index].deviceShortage(for: machine.machine.definition).map {
+                UnmetRequirement(severity: .blocking, cause: .device, text: "\(facts[index].node) \($0)")
+            }
+        }
+        return all
     }
 
     /// An unknown fact does not count, because it must not block or redirect a failover.

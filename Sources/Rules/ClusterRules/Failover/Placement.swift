@@ -10,7 +10,7 @@ public struct Placement: Hashable, Sendable {
     public init() {}
 }
 
-/// Gives each machine a node, those of high priority first and then the largest, since they fit worst.
+/// Gives each machine a node, those of high priority first, then those with host devices, and then the largest, since they fit worst.
 ///
 /// Among the nodes that can run a machine and may, it is one with full access to its storage; then one that is not quarantined; then one with KVM; then one whose bridges have a link; then one that keeps it apart from those it must be apart from; then one that has those it
 /// belongs to; then the one that it prefers; then the one that has the most memory free.
@@ -29,8 +29,8 @@ public func place(
 ) -> Placement {
     let machines = Array(machines)
     // Sorting small keys is much faster than sorting the VMs.
-    let keys = machines.map { ($0.rank, -$0.neededMemory, $0.name) }
-    var pool = NodePool(nodes, others: others, leaving: Set(keys.map { $0.2 }), images: images, ruleSets: ruleSets)
+    let keys = machines.map { ($0.rank, $0.machine.definition.hasHostDevices ? 0 : 1, -$0.neededMemory, $0.name) }
+    var pool = NodePool(nodes, others: others, leaving: Set(keys.map { $0.3 }), images: images, ruleSets: ruleSets)
     var placement = Placement()
     for index in keys.indices.sorted(by: { keys[$0] < keys[$1] }) {
         let machine = machines[index]

@@ -15,14 +15,14 @@ public enum QEMUUpdateCheck: Hashable, Sendable {
     ///   - enlarged: The running VMs that have enlarged queues.
     public init(for node: ClusterNode, installing due: String?, versions: [NodeID: String], enlarged: Set<VMName>, in state: ClusterState) {
         func isShutDown(_ vm: ClusterMachine) -> Bool {
-            vm.policy?.departure == .stop && state.nodes[vm.owner].map(vm.isSavedByDrain) != true
+            vm.stopsForDrain && state.nodes[vm.owner].map(vm.isSavedByDrain) != true
         }
         let affected = enlarged.sorted().compactMap { state.machines[$0] }.filter { !isShutDown($0) }
         let updated = Set(versions.filter { VirtioQueues.areRejected(byQEMU: $0.value) }.keys)
         let accepting = Set(versions.keys).subtracting(updated)
         let target = updated.min().map(state.name)
         guard let due, VirtioQueues.areRejected(byQEMU: due), !updated.contains(node.id) else {
-            let stuck = affected.filter { $0.owner == node.id && $0.policy?.departure != .stop }
+            let stuck = affected.filter { $0.owner == node.id && !$0.stopsForDrain }
             guard let target, !stuck.isEmpty, accepting.isSubset(of: [node.id]) else {
                 self = .proceed
                 return

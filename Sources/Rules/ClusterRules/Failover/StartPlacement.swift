@@ -28,7 +28,7 @@ extension ClusterState {
 
     /// Selects the destination of a stopped or saved VM, or checks the one that the user has specified.
     ///
-    /// A specified node needs no free memory, because the VM might not start for a long time.
+    /// A specified node needs no free memory and no free devices, because the VM might not start for a long time.
     ///
     /// - Parameter nodes: The nodes that accept VMs.
     public func moveDestination(for vm: ClusterMachine, named name: NodeName?, on nodes: [NodeID: NodeFacts]) -> DestinationChoice {
@@ -39,6 +39,7 @@ extension ClusterState {
             return .impossible(reason: "\(name) \(cause). See: apus node list")
         }
         facts.memoryAvailableMiB = vm.startDefinition.memoryMiB
+        facts.freeDevices = mappedDevices(on: name)
         return DestinationChoice(for: vm.afterStart, in: self, on: [node.id: facts])
     }
 }

@@ -16,7 +16,7 @@ public struct ClusterForecast: Hashable, Sendable {
                 switch vm.cause {
                 case .policy: .policy
                 case .possibleOwners: .possibleOwners
-                case .capacity, .noNode, .quorum: .capacity
+                case .capacity, .device, .noNode, .quorum: .capacity
                 case .incompatible, .storage, .network, .systemDisk, .fencing, .unknown, nil: .incompatible
                 }
             return FailoverObstacle(machine: vm.name, cause: cause, reason: vm.reason ?? "")

@@ -50,8 +50,9 @@ struct FailureScenario {
         var reassigned = orphans
         for index in orphans.indices where orphans[index].reasonToStayOff(at: now) != nil { reassigned[index].desired = .stopped }
         let placement = state.failoverPlacement(of: reassigned, on: state.destinations(among: facts), beside: others)
-        let fences = fences(of: orphans, includesNFS: false)
-        let nfsFences = state.nfsVolumes.isEmpty ? [:] : self.fences(of: orphans, includesNFS: true)
+        let fences = fences(of: orphans, power: nil)
+        let nfsFences = state.nfsVolumes.isEmpty ? [:] : self.fences(of: orphans, power: .nfs)
+        let adapterFences = state.deviceMappings == nil ? [:] : self.fences(of: orphans, power: .storageAdapter)
         let uncertain = facts.filter { !isFaultless($0.value) }
         let unavailable = unavailableNodes
         // If no node remains, placement gives the more useful reason.
@@ -68,6 +69,7 @@ struct FailureScenario {
             let doubt = concern?.severity == .unknown ? concern?.message : nil
             let confinement = hostOnlyObstacle(of: vm)
             let startProblem = vm.pendingStart?.problem.map { "No node can start the VM. \($0)" }
+            let neededFences = state.usesNFS(vm.machine) ? nfsFences : state.hasStorageAdapter(vm.machine) ? adapterFences : fences
             let steps: [(cause: VMForecast.Cause, step: StepForecast)] = [
                 (.policy, StepForecast(succeeds: Certainty(policy == nil), reason: policy ?? "")),
                 (.quorum, quorumStep),
@@ -75,7 +77,7 @@ struct FailureScenario {
                 (.incompatible, StepForecast(succeeds: Certainty(confinement == nil), reason: confinement ?? "")),
                 (.unknown, StepForecast(succeeds: doubt == nil ? .yes : .unknown, reason: doubt ?? "")),
                 (.incompatible, StepForecast(succeeds: Certainty(startProblem == nil), reason: startProblem ?? "")),
-                (.fencing, (state.usesNFS(vm.machine) ? nfsFences : fences)[vm.owner] ?? StepForecast(succeeds: .yes)),
+                (.fencing, neededFences[vm.owner] ?? StepForecast(succeeds: .yes)),
             ]
             var forecast = VMForecast(name: vm.name, node: owner, outcome: .restarts)
             if let worst = steps.min(by: { $0.step.succeeds < $1.step.succeeds }), worst.step.succeeds != .yes {
@@ -92,16 +94,16 @@ struct FailureScenario {
         return outcomes
     }
 
-    private func fences(of orphans: [ClusterMachine], includesNFS: Bool) -> [NodeID: StepForecast] {
+    private func fences(of orphans: [ClusterMachine], power: FencingForecast.PowerFenceCause?) -> [NodeID: StepForecast] {
         // An isolated partition that takes over does its own fencing. On NFS, it also needs a BMC or a watchdog.
-        guard includesNFS || unresponsive.allSatisfy({ $0.presence == .up }) else { return [:] }
+        guard power != nil || unresponsive.allSatisfy({ $0.presence == .up }) else { return [:] }
         let forecast = FencingForecast(survivors: survivors, facts: facts, in: state)
         func heartbeatVolumes(of node: NodeID) -> Set<DiskID> {
             guard state.hasLevel(ClusterState.isolationLevel) else { return [] }
             return Set(orphans.lazy.filter { $0.owner == node && $0.desired == .running }.flatMap(\.machine.disks))
         }
         return state.nodes.filter { victims.contains($0.key) && $0.value.presence != .fenced }.mapValues {
-            forecast.fence($0, includesNFS: includesNFS, heartbeatVolumes: heartbeatVolumes(of: $0.id))
+            forecast.fence($0, power: power, heartbeatVolumes: heartbeatVolumes(of: $0.id))
         }
     }
 

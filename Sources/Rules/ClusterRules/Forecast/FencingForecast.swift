@@ -4,6 +4,12 @@ import ClusterModel
 ///
 /// Any of them can become the leader, so the result is certain only if it is the same for all of them.
 struct FencingForecast {
+    /// Why reservations do not fence a VM. The raw value is the subject of a sentence.
+    enum PowerFenceCause: String {
+        case nfs = "A VM on NFS"
+        case storageAdapter = "A VM with a storage adapter"
+    }
+
     private let state: ClusterState
     private let survivors: [ClusterNode]
     private let facts: [NodeID: NodeFacts]
@@ -27,18 +33,19 @@ struct FencingForecast {
     }
 
     /// - Parameters:
-    ///   - includesNFS: Whether the fence must also cover the volumes on NFS.
+    ///   - power: Why the fence must power off or reset the host; nil if reservations suffice.
     ///   - heartbeatVolumes: The volumes of the node's storage heartbeat. Only a degraded cluster needs them.
-    func fence(_ victim: ClusterNode, includesNFS: Bool, heartbeatVolumes: @autoclosure () -> Set<DiskID>) -> StepForecast {
-        if !includesNFS, victim.isPartlyFenced == true { return StepForecast(succeeds: .yes) }
-        let levels = state.fencingLevels(of: victim.id).filter { $0 != .reservations || !includesNFS }
+    func fence(_ victim: ClusterNode, power: PowerFenceCause?, heartbeatVolumes: @autoclosure () -> Set<DiskID>) -> StepForecast {
+        if power == nil, victim.isPartlyFenced == true { return StepForecast(succeeds: .yes) }
+        let levels = state.fencingLevels(of: victim.id).filter { $0 != .reservations || power == nil }
         guard !levels.isEmpty else {
             let reason =
-                "A VM on NFS fails over only after its host was powered off or reset, and \(victim.name) has no BMC and no watchdog. "
-                + "See quorum-and-fencing.md: Fencing on NFS."
+                "\((power ?? .nfs).rawValue) fails over only after its host was powered off or reset, and \(victim.name) has no BMC and no "
+                + "watchdog. "
+                + (power == .storageAdapter ? "See passthrough.md: Storage adapters." : "See quorum-and-fencing.md: Fencing on NFS.")
             return StepForecast(succeeds: .no, reason: reason)
         }
-        let degraded = survivors.filter { includesNFS || preempts[$0.id] != .yes || !readsNFS($0.id) }
+        let degraded = survivors.filter { power != nil || preempts[$0.id] != .yes || !readsNFS($0.id) }
         guard !degraded.isEmpty else { return StepForecast(succeeds: .yes) }
         let heartbeat = heartbeatVolumes()
         let results = degraded.map { leader in
@@ -49,7 +56,7 @@ struct FencingForecast {
         return StepForecast(
             succeeds: fails ? .no : .unknown,
             reason: "The remaining nodes \(fails ? "cannot" : "may be unable to") fence \(victim.name). "
-                + explanation(for: degraded[index], against: victim, includesNFS: includesNFS))
+                + explanation(for: degraded[index], against: victim, power: power))
     }
 
     /// The heartbeat of a node can be on NFS alone.
@@ -106,7 +113,7 @@ struct FencingForecast {
         }
     }
 
-    private func explanation(for node: ClusterNode, against victim: ClusterNode, includesNFS: Bool) -> String {
+    private func explanation(for node: ClusterNode, against victim: ClusterNode, power: PowerFenceCause?) -> String {
         guard let condition = facts[node.id]?.condition else { return "\(node.name) does not report its condition." }
         if let failed = condition.volumes.first(where: { $0.access == .failed }) {
             return "\(node.name) cannot access the volume \(failed.label)."
@@ -119,7 +126,7 @@ struct FencingForecast {
         }
         let result = condition.fenceDevices[victim.name.rawValue] == false ? "failed its last test" : "has no recent test"
         let test = "the fence device \(result) from \(node.name). Run: apus node fencing \(victim.name) --test"
-        if includesNFS, victim.fenceDevice != nil { return "A VM on NFS needs a power-off of its host, and \(test)" }
+        if let power, victim.fenceDevice != nil { return "\(power.rawValue) needs a power-off of its host, and \(test)" }
         guard let unreserved = condition.volumes.first(where: { $0.access == .unreserved && reservable.contains($0.disk) }) else {
             return "\(node.name) is not registered with all volumes yet."
         }

@@ -29,6 +29,7 @@ extension ClusterState {
             case .storage: return onOtherNode(.storage)
             case .network: return onOtherNode(.uplink)
             case .systemDisk: return onOtherNode(.systemDisk)
+            case .device: return onOtherNode(.device)
             case .fencing: return problems.first { $0.kind == .fencing && $0.node == effect.node }
             case .unknown: return unreported
             case .capacity, .noNode:

@@ -38,6 +38,7 @@ extension ClusterState {
                     + "need."
         case .policy: return "Raise the failure limit with `apus vm set NAME failures=COUNT/TIME`, or wait until it expires."
         case .incompatible: return "Add the missing resources to another node, or change the settings of the VM."
+        case .device: return "Add a device of another node to the mapping, or stop a VM that holds one. See: apus device list"
         case .storage: return "Restore the storage access of the other nodes."
         case .network: return "Connect another node to the networks of the VM. See: apus network list"
         case .systemDisk: return "Free space on the system disks of the other nodes."

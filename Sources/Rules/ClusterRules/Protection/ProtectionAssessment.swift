@@ -27,7 +27,7 @@ public struct ProtectionAssessment: Sendable {
         let problems =
             nodes.problems + vms.problems + state.backupPlanProblems + state.rehearsalProblems + state.encryptionProblems
             + state.firewallProblems(conditions: conditions) + state.memoryProblems(conditions: conditions)
-            + state.quorumProblems(impacts + [witness].compactMap(\.self))
+            + state.deviceProblems(conditions: conditions) + state.quorumProblems(impacts + [witness].compactMap(\.self))
         var report = ProtectionReport(
             problems: state.linkingCauses(of: problems, failoverCauses: vms.failoverCauses), machines: vms.machines)
         (report.nodes, report.witness) = (impacts, witness)

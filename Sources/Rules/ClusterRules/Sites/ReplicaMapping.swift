@@ -139,6 +139,6 @@ extension ClusterMachine {
             definition.disks[index].isThin = stored.isThin
         }
         let (current, sets) = (machine.definition, state.ruleSets ?? [:])
-        return definition.keepingFirewall(of: current).requiring(current.ruleSetNames(in: sets), in: sets)
+        return definition.withHostDevices(of: current).keepingFirewall(of: current).requiring(current.ruleSetNames(in: sets), in: sets)
     }
 }

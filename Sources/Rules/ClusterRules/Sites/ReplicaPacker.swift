@@ -43,6 +43,7 @@ struct ReplicaPacker {
         let owner = state.name(of: vm.owner)
         guard state.nodes[vm.owner]?.presence == .up else { return "\(owner) is down, and the cluster has not reassigned the VM." }
         if let problem = state.missingRuleSetProblem(of: vm.machine.definition) { return problem }
+        if let problem = state.deviceMappingProblem(of: vm.machine.definition, isReplicated: true) { return problem }
         for volume in facts[vm.owner]?.condition?.volumes ?? [] {
             guard volume.access == .failed || volume.writeFault?.severity == .blocking, vm.machine.disks.contains(volume.disk) else {
                 continue

@@ -73,6 +73,7 @@ extension ClusterState {
         let used = machines.values.filter { $0.replication?.role == .test }.compactMap { $0.policy?.possibleOwners.first }.min()
         let copies = inOrderOfImportance(replicas.filter { blocked[$0.name] == nil }.map(\.afterFailover)).map { replica in
             var copy = replica
+            copy.machine.definition = copy.machine.definition.withHostDevices(of: nil)
             // Every node can create the test network.
             copy.machine.definition.interfaces = []
             copy.policy = MachinePolicy(possibleOwners: used.map { [$0] } ?? [])

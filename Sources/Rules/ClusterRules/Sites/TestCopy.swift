@@ -30,7 +30,7 @@ public enum TestCopy {
     public static func definition(
         of replica: VMDefinition, named name: VMName, id: UUID, ruleSets: [RuleSetName: FirewallRuleSet] = [:]
     ) -> VMDefinition {
-        var copy = replica.requiring(replica.ruleSetNames(in: ruleSets), in: [:])
+        var copy = replica.requiring(replica.ruleSetNames(in: ruleSets), in: [:]).withHostDevices(of: nil)
         copy.name = name
         copy.id = id
         copy.isTemplate = nil

@@ -122,6 +122,8 @@ public func apply(
     case .removeNetwork(let name): try state.removeNetwork(name, at: place)
     case .setRuleSet(let set): try state.setRuleSet(set, at: place)
     case .removeRuleSet(let name): try state.removeRuleSet(name, at: place)
+    case .setDeviceMapping(let mapping): try state.setDeviceMapping(mapping, at: place)
+    case .removeDeviceMapping(let name): try state.removeDeviceMapping(name, at: place)
     case .setShare(let record): try state.setShare(record, at: place)
     case .removeShare(let name): try state.removeShare(name, at: place)
     case .changeReplicas(let batch): try state.changeReplicas(batch, at: place)

@@ -47,7 +47,7 @@ extension ClusterMachine {
     func mayBeBalanced(to node: NodeID, at now: WallTime) -> Bool {
         // A drain action other than live migration marks a VM that does not tolerate one.
         guard desired == .running, isPaused != true, isReturning != true, policy?.isExcludedFromBalancing != true,
-            policy?.departure ?? .live == .live
+            policy?.departure ?? .live == .live, !machine.definition.hasHostDevices
         else {
             return false
         }

@@ -64,6 +64,11 @@ extension ClusterState {
         if new.encryption != nil { machines[new.name]?.machine.definition.isEncrypted = true }
         leaseExtents(of: old, keeping: new.allExtents, at: place)
         if old.planned == new.definition { machines[new.name]?.planned = nil }
+        // A VM with host devices cannot migrate back after a drain.
+        if new.definition.hasHostDevices {
+            machines[new.name]?.drainedFrom = nil
+            machines[new.name]?.isReturning = nil
+        }
         switch (old.machine.isIncomplete == true, new.isIncomplete == true) {
         case (true, false):
             recordEvent(.vmCreated, node: old.owner, vm: new.name, at: place)
@@ -96,6 +101,7 @@ extension ClusterState {
         if let obstacle = replicationObstacle(toStarting: machine) { throw .invalidSetting(obstacle) }
         if let problem = missingKeyProblem(of: machine.machine) { throw .invalidSetting(problem) }
         if let problem = missingRuleSetProblem(of: machine.startDefinition) { throw .invalidSetting(problem) }
+        if let problem = deviceMappingProblem(of: machine) { throw .invalidSetting(problem) }
         // Wanting twice what is wanted already is no mistake; the effect is safe to repeat.
         if machine.desired != .running {
             if let rival = rival(of: name) { throw .sharesRoom(name, with: rival) }
@@ -143,7 +149,7 @@ extension ClusterState {
         machines[change.machine]?.pendingStart?.release = nil
         let isDrained = change.cause == .migration && nodes[change.from]?.service == .draining
         // An older version would keep neither this nor its failovers, and all members have the same state.
-        let drainedFrom = isDrained && hasLevel(2) ? change.from : nil
+        let drainedFrom = isDrained && hasLevel(2) && !machine.machine.definition.hasHostDevices ? change.from : nil
         machines[change.machine]?.drainedFrom = drainedFrom
         machines[change.machine]?.isReturning = nil
         let source = ["source": name(of: change.from)]

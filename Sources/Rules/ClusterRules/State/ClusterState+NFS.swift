@@ -16,7 +16,7 @@ extension ClusterState {
 
     /// Whether a node is proven unable to write to a VM, so that another node may take the VM over.
     public func isHarmless(_ node: ClusterNode, to machine: VirtualMachine) -> Bool {
-        node.presence.isHarmless || node.isPartlyFenced == true && !usesNFS(machine)
+        node.presence.isHarmless || node.isPartlyFenced == true && !needsPowerFence(machine)
     }
 
     /// Whether the VM is due for a failover.
@@ -35,11 +35,11 @@ extension ClusterState {
 
     /// Whether a partial fence of a lost node would let a VM fail over.
     public func needsPartialFence(_ id: NodeID) -> Bool {
-        guard let node = nodes[id], node.presence == .lost, node.isPartlyFenced != true, !nfsVolumes.isEmpty else { return false }
-        return machines.values.contains { $0.owner == id && !usesNFS($0.machine) }
+        guard let node = nodes[id], node.presence == .lost, node.isPartlyFenced != true, needsPowerFence(id) else { return false }
+        return machines.values.contains { $0.owner == id && !needsPowerFence($0.machine) }
     }
 
-    /// The node stays lost: it keeps its leases and its VMs on NFS, and cannot be evicted.
+    /// The node stays lost: it keeps its leases and the VMs that need power fencing, and cannot be evicted.
     mutating func recordPartialFence(of id: NodeID, _ reason: String, loss: UInt64?, at place: CommandPlace) throws(CommandRejection) {
         let node = try member(id)
         guard node.presence == .lost else { throw .notLost(node.name) }
@@ -48,6 +48,9 @@ extension ClusterState {
         nodes[id]?.isPartlyFenced = true
         // The cluster has given the node up, even if its heartbeat on NFS still advances.
         nodes[id]?.isIsolated = nil
-        recordEvent(.nodePartlyFenced, .warning, node: id, reason: reason, at: place)
+        let waiting = vmsWithStorageAdapters(on: id)
+        if waiting.isEmpty || !nfsVolumes.isEmpty { recordEvent(.nodePartlyFenced, .warning, node: id, reason: reason, at: place) }
+        guard !waiting.isEmpty else { return }
+        recordEvent(.nodeAwaitsPowerFence, .warning, node: id, with: ["vms": abbreviatedList(waiting)], reason: reason, at: place)
     }
 }

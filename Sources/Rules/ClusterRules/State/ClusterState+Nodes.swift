@@ -32,6 +32,7 @@ extension ClusterState {
         nodes[id] = nil
         dropLeases { $0.node == id }
         update?.nodes.removeAll { $0 == id }
+        removeDevices(of: node.name)
         evicted[id] = EvictedNode(id: id, name: node.name, evictedAt: place.time, reason: reason)
         for serial in certificates.keys.sorted() where certificates[serial]?.node == id && certificates[serial]?.revokedAt == nil {
             certificates[serial]?.revokedAt = place.time

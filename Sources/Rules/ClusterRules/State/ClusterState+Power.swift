@@ -138,6 +138,7 @@ extension ClusterMachine {
 
     /// Whether the VM is saved, and not shut down, when it has to stop for a drain. A paused guest cannot shut down.
     public func isSavedByDrain(of node: ClusterNode) -> Bool {
-        node.savesVMs == true || isPaused == true || policy?.departure == .stop && policy?.savesOnDrain == true
+        guard !machine.definition.hasHostDevices else { return false }
+        return node.savesVMs == true || isPaused == true || policy?.departure == .stop && policy?.savesOnDrain == true
     }
 }

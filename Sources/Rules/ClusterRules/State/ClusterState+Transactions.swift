@@ -58,6 +58,7 @@ extension Precondition {
         case .receiver(let name), .receiverSecret(let name): "Receiver \(name)"
         case .network(let name): "Network \(name)"
         case .ruleSet(let name): "Rule set \(name)"
+        case .deviceMapping(let name): "Device mapping \(name)"
         case .backupPlan(let name): "Backup plan \(name)"
         case .site(let name): "Site \(name)"
         case .replication(let vm): "The replication of \(vm)"

@@ -110,6 +110,7 @@ struct LegacyEventText {
         case .shareSet, .shareRemoved, .warningAcknowledged, .acknowledgmentWithdrawn, .acknowledgmentExpired: code.rawValue
         case .volumeEncryptionSet, .encryptionKeyAdded, .encryptionKeyRemoved: code.rawValue
         case .ruleSetConfigured, .ruleSetRemoved: code.rawValue
+        case .deviceMappingSet, .deviceMappingRemoved, .nodeAwaitsPowerFence: code.rawValue
         case .nodePartlyFenced: code.rawValue
         case .balloonVerified, .balloonFailed: code.rawValue
         case .failoverPointChanged, .failoverCommitted: code.rawValue

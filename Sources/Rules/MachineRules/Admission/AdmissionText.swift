@@ -44,6 +44,7 @@ extension VMActivity {
         case .standby: "replica role"
         case .interruptedRevert: "interrupted revert"
         case .template: "template role"
+        case .passthrough: "passthrough"
         }
     }
 
@@ -67,6 +68,9 @@ extension VMActivity {
         case .interruptedRevert: "A revert of \(vm) was interrupted. Complete it with: apus vm start \(vm)"
         case .template where operation == .start: VMDefinition.startRefusal(ofTemplate: vm)
         case .template: VMDefinition.templateRefusal(of: vm, "it cannot run or change")
+        case .passthrough where operation == .replaceQEMU:
+            VMDefinition.passthroughRefusal(of: vm, "move to a new QEMU process") + " Restart it instead: apus vm restart \(vm)"
+        case .passthrough: VMDefinition.migrationRefusal(ofPassthroughVM: vm)
         }
     }
 }

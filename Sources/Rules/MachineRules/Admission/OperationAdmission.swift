@@ -22,18 +22,21 @@ extension VMOperation {
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover, .standby, .template, .importing: .refuse
             case .interruptedRevert: .finishFirst
+            case .passthrough: .run
             }
         case .restart:
             switch activity {
             case .liveRestore, .interruptedRevert: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover, .standby, .template, .importing: .refuse
+            case .passthrough: .run
             }
         case .control:
             switch activity {
             case .backup, .scheduledBackup, .clone, .diskMove, .zeroing, .liveRestore, .interruptedRevert: .run
             case .shortOperation, .creation, .saving, .conversion: .wait
             case .migration, .siteMove, .handover, .standby, .template, .importing: .refuse
+            case .passthrough: .run
             }
         case .shutDown:
             switch activity {
@@ -41,6 +44,7 @@ extension VMOperation {
             case .shortOperation, .creation, .saving: .wait
             case .handover, .importing: .refuse
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove: .cancel
+            case .passthrough: .run
             }
         case .powerOff:
             switch activity {
@@ -49,12 +53,14 @@ extension VMOperation {
             case .handover, .importing: .refuse
             case .shortOperation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove:
                 .cancel
+            case .passthrough: .run
             }
         case .save, .moveDisks:
             switch activity {
             case .standby, .interruptedRevert, .template: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover, .liveRestore, .importing: .refuse
+            case .passthrough: self == .save ? .refuse : .run
             }
         case .migrate, .moveToSite, .change, .editTemplate, .snapshot, .clone, .backUp:
             switch activity {
@@ -62,12 +68,14 @@ extension VMOperation {
             case .migration, .siteMove, .handover, .liveRestore, .standby, .importing: .refuse
             case .interruptedRevert: .finishFirst
             case .template: self == .change || self == .snapshot ? .refuse : .run
+            case .passthrough: self == .migrate ? .refuse : .run
             }
         case .replaceQEMU:
             switch activity {
             case .interruptedRevert: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover, .liveRestore, .standby, .template, .importing: .refuse
+            case .passthrough: .refuse
             }
         case .convertDisks:
             switch activity {
@@ -75,6 +83,7 @@ extension VMOperation {
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover, .liveRestore, .importing: .refuse
             case .interruptedRevert: .finishFirst
+            case .passthrough: .run
             }
         case .delete:
             switch activity {
@@ -82,12 +91,14 @@ extension VMOperation {
             case .shortOperation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover: .refuse
             case .creation, .importing: .cancel
+            case .passthrough: .run
             }
         case .replicate:
             switch activity {
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .template: .run
             case .shortOperation, .creation, .saving, .migration, .siteMove, .handover, .interruptedRevert: .wait
             case .liveRestore, .standby, .importing: .refuse
+            case .passthrough: .run
             }
         case .growDisk:
             switch activity {
@@ -96,6 +107,7 @@ extension VMOperation {
             case .shortOperation, .creation, .saving, .migration, .handover: .wait
             // The new location has only the space that the disk had when the copy began.
             case .diskMove, .conversion: .cancel
+            case .passthrough: .run
             }
         case .resizeMemory:
             switch activity {
@@ -104,6 +116,7 @@ extension VMOperation {
             case .importing: .refuse
             // Memory images and migrations record the assigned size.
             case .shortOperation, .creation, .saving, .migration, .siteMove, .handover: .wait
+            case .passthrough: .run
             }
         case .restartAfterCrash:
             switch activity {
@@ -112,6 +125,7 @@ extension VMOperation {
             case .standby, .template, .importing: .refuse
             case .interruptedRevert: .finishFirst
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
+            case .passthrough: .run
             }
         case .drain:
             switch activity {
@@ -121,6 +135,7 @@ extension VMOperation {
                 .wait
             // The plan repeats the backup on the next node.
             case .scheduledBackup: .cancel
+            case .passthrough: .run
             }
         case .rescue:
             switch activity {
@@ -128,24 +143,28 @@ extension VMOperation {
             case .shortOperation, .creation, .saving: .wait
             case .migration, .siteMove, .handover, .liveRestore, .standby, .importing: .refuse
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
+            case .passthrough: .refuse
             }
         case .hostShutdown:
             switch activity {
             case .creation, .liveRestore, .standby, .interruptedRevert, .template, .importing: .run
             case .shortOperation, .saving, .migration, .handover: .wait
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .siteMove: .cancel
+            case .passthrough: .run
             }
         case .clusterShutdown:
             switch activity {
             case .creation, .liveRestore, .standby, .interruptedRevert, .template, .importing: .run
             case .saving, .handover: .wait
             case .shortOperation, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove: .cancel
+            case .passthrough: .run
             }
         case .failover:
             switch activity {
             case .migration, .siteMove, .handover, .liveRestore, .standby, .interruptedRevert, .template, .importing: .run
             case .creation: .wait
             case .shortOperation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
+            case .passthrough: .run
             }
         case .reconcile:
             switch activity {
@@ -153,11 +172,13 @@ extension VMOperation {
                 .standby, .interruptedRevert, .template, .importing:
                 .run
             case .shortOperation, .creation, .saving: .wait
+            case .passthrough: .run
             }
         case .create, .step:
             switch activity {
             case .migration, .siteMove, .handover, .liveRestore, .standby, .interruptedRevert, .template, .importing: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
+            case .passthrough: .run
             }
         }
     }

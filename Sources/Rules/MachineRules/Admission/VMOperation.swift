@@ -99,6 +99,8 @@ public enum VMActivity: Hashable, Sendable, CaseIterable {
     case importing
     /// The VM is a template.
     case template
+    /// The running guest has PCI or USB devices of the host, whose state cannot be transferred.
+    case passthrough
 
     /// Whether the activity holds the lock for as long as it takes to read or write whole disks.
     public var isBulkCopy: Bool { isReadOnlyCopy || [.diskMove, .conversion, .zeroing].contains(self) }

@@ -21,7 +21,8 @@ public enum HypervisorCatalogue {
         .hypervisor, "hugepages", "Hugepages", proves: "Hugepages are configured identically on all nodes.",
         cure: "Set vm.nr_hugepages or the kernel option hugepages= to the same value on all nodes.")
     public static let passthrough = ValidationTest(
-        .hypervisor, "passthrough", "Device passthrough", proves: "The report lists any obstacles to device passthrough.",
+        .hypervisor, "passthrough", "Device passthrough",
+        proves: "Every mapped device can be passed through, with interrupt remapping, and storage adapters have power fencing.",
         cure: "Enable the IOMMU in the firmware and with intel_iommu=on. VMs with passthrough devices cannot be live-migrated.")
     public static let liveMigration = ValidationTest(
         .hypervisor, "live-migration", "Live migration", proves: "Live migration works in both directions between the tested nodes.",

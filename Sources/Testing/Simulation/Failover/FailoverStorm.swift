@@ -28,6 +28,10 @@ public enum FailoverStorm {
         case peerLeaseIgnored
         /// A deliberate defect: heartbeats do not announce the timeout that their writer uses.
         case timeoutNotAnnounced
+        /// One VM has a storage adapter, and the BMCs work only sometimes.
+        case storageAdapter
+        /// A deliberate defect: like ``storageAdapter``, but reservations count as a complete fence.
+        case storageAdapterIgnored
     }
 
     /// - Parameter steps: Of trouble, a fiftieth of a second each; healing takes some more.

@@ -167,6 +167,7 @@ extension FailoverWorld {
         tell("n\(nodes[node].id) starts \(machine.name) under epoch \(machine.epoch)")
         nodes[node].guests[machine.name] = machine.epoch
         if hasHeartbeats { checkSingleGuest(of: machine.name) }
+        checkStorageAdapter(ofStarted: machine.name, on: node)
         for other in nodes where other.id != nodes[node].id && other.guests[machine.name] != nil && canWrite(other, to: place) {
             fail("\(machine.name) starts on n\(nodes[node].id) while n\(other.id) can write to its disk")
         }
@@ -207,11 +208,13 @@ extension FailoverWorld {
         for node in nodes
         where node.isHeard && !node.isServiceHung && node.isCompared && node.epoch == epoch {
             facts[node.id] = ScenarioWorld.facts(of: node.id, guests: node.guests.count)
+            facts[node.id]?.freeDevices = freeDevices(of: node)
         }
         return view.destinations(among: facts)
     }
 
     private mutating func recordFence(of victim: NodeID, _ loss: UInt64?, _ node: Int) {
+        guard !hasStorageAdapter || completeFence(of: victim, loss, by: node) else { return }
         tell("n\(nodes[node].id) has fenced n\(victim)")
         propose(.nodeDown(node: victim, presence: .fenced, reason: "Its registration was removed.", loss: loss), by: node)
     }

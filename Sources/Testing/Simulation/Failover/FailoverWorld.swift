@@ -73,6 +73,7 @@ struct FailoverWorld: Sendable {
                 id: id, hasKernelDisks: areMixed && random.chance(600), links: volumes.map { _ in .init(nexus: .init(node: id, number: 1)) }
             )
         }
+        if hasStorageAdapter { addStorageAdapter() }
     }
 
     var hasHeartbeats: Bool { variant != .withoutHeartbeats }

@@ -1,0 +1,12 @@
+import ClusterModel
+
+extension DeviceMappingName: Described {
+    /// A name is text in JSON.
+    public static var schema: Schema { .operatorName }
+}
+extension DeviceKind: Described {}
+extension DeviceIdentity: Described {}
+extension DeviceEntry: Described {}
+extension DeviceMapping: Described {}
+extension HostDevice: Described {}
+extension AssignedDevice: Described {}
