@@ -16,6 +16,9 @@ struct BalloonCheckTests {
         var usedMiB = 500
         var residentMiB = 680
         var peakMiB = 680
+        /// QEMU's own part of the resident size.
+        var qemuMiB = 60
+        var measurements = 0
         var sendsStatistics = true
         var inflates = true
         var isPausedByUser = false
@@ -40,12 +43,16 @@ struct BalloonCheckTests {
             for _ in 0..<seconds * 2 {
                 now += .milliseconds(500)
                 let (isRunning, target) = (!check.isPaused && !isPausedByUser, targetMiB ?? assignedMiB)
-                if isRunning, inflates { actualMiB = max(check.testTargetMiB ?? target, actualMiB - 512, usedMiB) }
+                let balloonMiB = check.balloonTargetMiB(for: check.testTargetMiB ?? target)
+                if isRunning, inflates { actualMiB = max(balloonMiB, actualMiB - 512, usedMiB) }
                 if isRunning, sendsStatistics, now - (statistics?.time ?? .zero) >= .seconds(5) { statistics = (actualMiB - usedMiB, now) }
                 peakMiB = max(peakMiB, residentMiB)
-                let sample = BalloonSample(
+                var sample = BalloonSample(
                     actualMiB: actualMiB, residentMiB: residentMiB, peakMiB: peakMiB, availableMiB: statistics?.availableMiB,
                     statisticsAge: statistics.map { now - $0.time }, isRunning: isRunning)
+                if check.needsQEMUSize(sample, assignedMiB: assignedMiB, at: now) {
+                    (sample.qemuMiB, measurements) = (qemuMiB, measurements + 1)
+                }
                 if let action = check.step(sample, assignedMiB: assignedMiB, targetMiB: target, at: now) { actions.append(action) }
             }
             return actions
@@ -60,6 +67,7 @@ struct BalloonCheckTests {
         (world.residentMiB, world.peakMiB) = (560, 680)
         #expect(world.run(600) == [.report(.verified(startupMiB: 750))])
         #expect(world.check.canShrink && world.check.demandMiB == 600 && world.actualMiB == assignedMiB)
+        #expect(world.measurements == 0)
     }
 
     @Test("A guest that touches all its memory at boot needs its maximum, and an adopted guest is not measured")
@@ -137,6 +145,33 @@ struct BalloonCheckTests {
         #expect(migrated.run(60) == [] && migrated.check.isPaused)
         migrated.assignedMiB = 1_400
         #expect(migrated.run(1) == [.resume] && !migrated.check.isPaused)
+    }
+
+    @Test("The balloon compensates for the growth of QEMU itself, which is no fault of the guest")
+    func largeQEMU() {
+        var world = World.verified(assignedMiB: 1_024)
+        (world.qemuMiB, world.residentMiB) = (280, 1_304)
+        #expect(world.run(2) == [] && world.actualMiB == 824 && world.check.demandMiB == 1_224)
+        world.residentMiB = 1_104
+        #expect(world.run(600) == [] && world.check.canShrink && world.check.demandMiB == 800 && world.measurements <= 61)
+        (world.qemuMiB, world.residentMiB) = (60, 884)
+        #expect(world.run(20) == [] && world.actualMiB == 1_024 && world.check.demandMiB == 600)
+    }
+
+    @Test("A large QEMU does not hide an overrun of the guest")
+    func largeQEMUAndGuest() {
+        var world = World.verified(assignedMiB: 1_024)
+        (world.qemuMiB, world.residentMiB) = (280, 1_400)
+        #expect(world.run(1) == [failure("the guest has exceeded its assigned memory"), .pause])
+    }
+
+    @Test("A guest that cannot compensate for its QEMU is paused until QEMU shrinks, and its balloon has not failed")
+    func largeQEMUOnFullNode() {
+        var world = World.verified(assignedMiB: 1_024)
+        (world.qemuMiB, world.residentMiB) = (280, 1_304)
+        #expect(world.run(60) == [.pause])
+        (world.qemuMiB, world.residentMiB) = (60, 1_084)
+        #expect(world.run(60) == [.resume] && world.check.canShrink)
     }
 
     @Test("An overrun during a boot restarts QEMU, and only a cold boot removes the record", arguments: [false, true])

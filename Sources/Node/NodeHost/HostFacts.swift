@@ -101,6 +101,27 @@ package enum HostFacts {
         return ((anonymous + (kibibytes("VmSwap") ?? 0)) >> 10, peak >> 10)
     }
 
+    /// The anonymous memory of a QEMU process, including swap, that is not guest memory. It blocks while the kernel scans all pages.
+    package static func qemuMemoryMiB(of process: Int32) throws -> Int {
+        qemuMemoryMiB(inMappings: try String(contentsOfFile: "/proc/\(process)/smaps", encoding: .isoLatin1))
+    }
+
+    /// Evaluates `/proc/PID/smaps`. QEMU applies `MADV_DONTFORK`, which is the flag `dc`, only to guest memory.
+    package static func qemuMemoryMiB(inMappings text: String) -> Int {
+        var (total, mapping) = (0, 0)
+        for line in text.utf8.split(separator: UInt8(ascii: "\n")) {
+            let isLast = line.starts(with: "VmFlags:".utf8)
+            guard isLast || line.starts(with: "Anonymous:".utf8) || line.starts(with: "Swap:".utf8) else { continue }
+            let values = String(decoding: line, as: UTF8.self).split(separator: " ").dropFirst()
+            if isLast {
+                (total, mapping) = (total + (values.contains("dc") ? 0 : mapping), 0)
+            } else {
+                mapping += values.first.flatMap { Int($0) } ?? 0
+            }
+        }
+        return total >> 10
+    }
+
     /// Post-copy needs userfaultfd(2) to catch faults of the kernel too, which an unprivileged QEMU may use only when this is set
     /// (Documentation/admin-guide/sysctl/vm.rst, `unprivileged_userfaultfd`).
     package static func acceptsPostCopy() -> Bool { line(of: "/proc/sys/vm/unprivileged_userfaultfd") == "1" }

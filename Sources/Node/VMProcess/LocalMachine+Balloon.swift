@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import Logging
 import MachineRules
@@ -35,6 +36,15 @@ extension LocalMachine {
         guard let sizes = HostFacts.anonymousMemoryMiB(of: process.processID) else { return nil }
         (sample.residentMiB, sample.peakMiB) = (sizes.resident, sizes.peak)
         return sample
+    }
+
+    /// Measures ``BalloonSample/qemuMiB``; nil if that fails or takes more than a second.
+    package nonisolated func qemuMemoryMiB(logger: Logger) async -> Int? {
+        let processID = process.processID
+        do { return try await runBlocking(within: .seconds(1)) { try HostFacts.qemuMemoryMiB(of: processID) } } catch {
+            logger.info("failed to measure the memory of QEMU", metadata: ["vm": "\(machine.name)", "error": "\(error)"])
+            return nil
+        }
     }
 
     private nonisolated func readBalloon(into sample: inout BalloonSample) async throws(QMPError) {

@@ -14,6 +14,8 @@ public struct BalloonSample: Hashable, Sendable {
     public var statisticsAge: Duration?
     /// Whether the vCPUs run.
     public var isRunning: Bool
+    /// The part of ``residentMiB`` that is not guest memory; nil unless ``BalloonCheck/needsQEMUSize(_:assignedMiB:at:)`` has asked for it.
+    public var qemuMiB: Int?
 
     /// Describes a measurement.
     public init(actualMiB: Int, residentMiB: Int, peakMiB: Int, availableMiB: Int?, statisticsAge: Duration?, isRunning: Bool) {
@@ -44,6 +46,9 @@ public struct BalloonCheck: Sendable {
     public static let retryInterval = Duration.seconds(300)
     /// How long a guest that exceeds its limits keeps running while the node assigns more memory.
     private static let overrunGrace = Duration.milliseconds(400)
+    /// The same if QEMU's own data exceeds them. Only a running guest can inflate its balloon to compensate.
+    private static let qemuOverrunGrace = Duration.seconds(5)
+    private static let qemuSizeInterval = Duration.seconds(10)
     private static let testMiB = 64
 
     /// The current definition of the VM.
@@ -76,6 +81,10 @@ public struct BalloonCheck: Sendable {
     private var reportedDemandMiB: Int?
     private var overrunDemandMiB: Int?
     private var overrunSince: Duration?
+    private var isOverrunByQEMU = false
+    /// What QEMU uses beyond the overhead that the limits allow for, for example for the buffers of a backup.
+    private var excessMiB = 0
+    private var qemuMeasuredAt: Duration?
     /// The last size of the balloon, and since when it has had that size.
     private var position: (actualMiB: Int, since: Duration)?
     /// The lowest sizes during the current inflation.
@@ -101,8 +110,24 @@ public struct BalloonCheck: Sendable {
         bootEndsAt = isColdBoot ? now + GuestPollSchedule.bootPeriod : nil
     }
 
-    /// The size that the guest needs; nil if it is unknown.
-    public var demandMiB: Int? { [isRunning ? reportedDemandMiB : nil, overrunDemandMiB].compactMap(\.self).max() }
+    /// The size that the guest and the excess of QEMU need; nil if it is unknown.
+    public var demandMiB: Int? {
+        let reported: Int? = isRunning ? reportedDemandMiB.map { definition.clampedMemory($0 + excessMiB) } : nil
+        return [reported, overrunDemandMiB].compactMap(\.self).max()
+    }
+
+    /// The balloon target for a size. The balloon also compensates for the excess of QEMU, unless the guest needs that memory.
+    public func balloonTargetMiB(for sizeMiB: Int) -> Int {
+        guard sizeMiB < definition.memoryMiB, let reportedDemandMiB else { return sizeMiB }
+        return max(sizeMiB - excessMiB, min(sizeMiB, reportedDemandMiB))
+    }
+
+    /// Whether the next step needs ``BalloonSample/qemuMiB``. That measurement is slow, so it is taken only if the process is too large.
+    public func needsQEMUSize(_ sample: BalloonSample, assignedMiB: Int, at now: Duration) -> Bool {
+        if !isPaused, state != .failed, guestExceeds(assignedMiB, in: sample) { return true }
+        if let qemuMeasuredAt, now - qemuMeasuredAt < Self.qemuSizeInterval { return false }
+        return excessMiB > 0 || limits(at: min(sample.actualMiB, assignedMiB))?.allow(residentMiB: sample.residentMiB) == false
+    }
 
     /// The status for the API.
     public func status(assignedMiB: Int, residentMiB: Int) -> DynamicMemoryStatus {
@@ -131,11 +156,15 @@ public struct BalloonCheck: Sendable {
     public mutating func step(_ sample: BalloonSample, assignedMiB: Int, targetMiB: Int, at now: Duration) -> Action? {
         let hasFreshStatistics = readStatistics(sample, at: now)
         canShrink = false
+        if let qemuMiB = sample.qemuMiB {
+            (excessMiB, qemuMeasuredAt) = (max(qemuMiB - definition.processOverheadMiB(with: acceleration), 0), now)
+        }
         if isPaused || limits(at: assignedMiB)?.areExceeded(byResidentMiB: sample.residentMiB) == true {
             (testTargetMiB, progress) = (nil, nil)
             return handleOverrun(sample, assignedMiB: assignedMiB, at: now)
         }
         overrunSince = nil
+        if isOverrunByQEMU { (isOverrunByQEMU, overrunDemandMiB) = (false, nil) }
         guard sample.isRunning else {
             progress = nil
             return nil
@@ -151,7 +180,7 @@ public struct BalloonCheck: Sendable {
 
         let isInflated = targetMiB < assignedMiB ? hasReached(targetMiB, in: sample) : sample.actualMiB <= targetMiB
         // A guest is not expected to return memory that it uses.
-        if isInflated || targetMiB < reportedDemandMiB ?? 0 {
+        if isInflated || targetMiB < demandMiB ?? 0 {
             progress = nil
         } else if isStalled(sample, at: now) {
             return fail("the guest does not return memory", retryAt: now + Self.retryInterval)
@@ -161,6 +190,11 @@ public struct BalloonCheck: Sendable {
     }
 
     private func limits(at sizeMiB: Int) -> MemoryLimits? { MemoryLimits(of: definition, assignedMiB: sizeMiB, acceleration: acceleration) }
+
+    /// Whether the process would exceed its limits also without the excess of QEMU.
+    private func guestExceeds(_ assignedMiB: Int, in sample: BalloonSample) -> Bool {
+        limits(at: assignedMiB)?.areExceeded(byResidentMiB: sample.residentMiB - excessMiB) == true
+    }
 
     /// The part of a process size that belongs to the guest, plus 25%.
     private func guestSize(inProcessMiB sizeMiB: Int, overheadMiB: Int) -> Int { definition.clampedMemory((sizeMiB - overheadMiB) * 5 / 4) }
@@ -189,7 +223,12 @@ public struct BalloonCheck: Sendable {
         // The previous request was granted, so this is a new overrun.
         if !isPaused, let granted = overrunDemandMiB, granted <= assignedMiB { overrunSince = nil }
         let since = overrunSince ?? now
-        let demand = guestSize(inProcessMiB: sample.residentMiB, overheadMiB: definition.processOverheadMiB(with: acceleration))
+        if !isPaused { isOverrunByQEMU = !guestExceeds(assignedMiB, in: sample) }
+        let overheadMiB = definition.processOverheadMiB(with: acceleration)
+        let demand =
+            isOverrunByQEMU
+            ? definition.clampedMemory(sample.residentMiB - overheadMiB)
+            : guestSize(inProcessMiB: sample.residentMiB, overheadMiB: overheadMiB)
         (overrunSince, overrunDemandMiB) = (since, demand)
         let isBooting = bootEndsAt.map { since < $0 } == true
         if isPaused {
@@ -203,13 +242,13 @@ public struct BalloonCheck: Sendable {
             return .restart
         }
         // A reboot leaves the old pages resident, which is no fault of the balloon.
-        if state != .failed, !isBooting || isColdBoot {
+        if state != .failed, !isOverrunByQEMU, !isBooting || isColdBoot {
             if isBooting { measuresStartup = true }
             return isBooting
                 ? fail("the guest needed more memory to boot than was measured", retryAt: now)
                 : fail("the guest has exceeded its assigned memory", retryAt: now + Self.retryInterval)
         }
-        guard now - since >= Self.overrunGrace else { return nil }
+        guard now - since >= (isOverrunByQEMU ? Self.qemuOverrunGrace : Self.overrunGrace) else { return nil }
         isPaused = true
         return .pause
     }

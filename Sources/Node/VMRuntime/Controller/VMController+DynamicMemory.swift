@@ -50,6 +50,9 @@ extension VMController {
         return definition.memoryMiB - (definition.hasDynamicMemory ? stored.balloonMiB ?? 0 : 0)
     }
 
+    /// The assigned size, or the previous one until the limits have been raised.
+    private var enforcedMiB: Int { min(memoryNotes.guest?.limitedMiB ?? assignedMiB, assignedMiB) }
+
     var dynamicMemory: DynamicMemoryStatus? {
         guard let guest = memoryNotes.guest else { return nil }
         var status = guest.check.status(assignedMiB: assignedMiB, residentMiB: guest.residentMiB)
@@ -134,7 +137,11 @@ extension VMController {
         }
         let wasReset = await local.takeReset()
         let isTransferring = isMigrating || isReceiving || copies.memory != nil
-        guard let sample = await local.balloonSample(queriesQEMU: !isTransferring, logger: logger), self.local === local else { return }
+        guard var sample = await local.balloonSample(queriesQEMU: !isTransferring, logger: logger) else { return }
+        if let guest = memoryNotes.guest, guest.check.needsQEMUSize(sample, assignedMiB: enforcedMiB, at: clock.now) {
+            sample.qemuMiB = await local.qemuMemoryMiB(logger: logger)
+        }
+        guard self.local === local else { return }
         let action = evaluate(sample, wasReset: wasReset)
         do {
             if let action { try await perform(action, on: local) }
@@ -189,7 +196,7 @@ extension VMController {
         if guest.check.definition.memoryMiB != definition.memoryMiB || guest.check.state != .working { guest.targetMiB = assignedMiB }
         guest.check.definition = definition
         if wasReset { guest.check.reset(at: clock.now) }
-        let size = min(guest.limitedMiB ?? assignedMiB, assignedMiB)
+        let size = enforcedMiB
         let action = guest.check.step(sample, assignedMiB: size, targetMiB: min(guest.targetMiB, size), at: clock.now)
         guest.residentMiB = sample.residentMiB
         memoryNotes.guest = guest
@@ -224,7 +231,8 @@ extension VMController {
             try await local.pollBalloonStatistics()
             memoryNotes.guest?.hasRequestedStatistics = true
         }
-        let wanted = min(guest.check.testTargetMiB ?? guest.targetMiB, guest.targetMiB, guest.limitedMiB ?? .max)
+        let wanted = guest.check.balloonTargetMiB(
+            for: min(guest.check.testTargetMiB ?? guest.targetMiB, guest.targetMiB, guest.limitedMiB ?? .max))
         if sample.actualMiB != wanted { try await local.setBalloon(toMiB: wanted) }
         // A long inflation releases its memory in parts.
         let size = max(guest.targetMiB, sample.actualMiB)
