@@ -88,7 +88,10 @@ struct DynamicMemoryRulesTests {
         var log = try Log()
         let tight = node(free: 100, reclaimable: 958)
         let rejection = place([try log.vm], on: tight).left[log.name]
-        #expect(rejection == "node2 has 1058 MiB of free or reclaimable memory, but the VM needs 4096 MiB.")
+        #expect(rejection == "node2 has 978 MiB of free or reclaimable memory, but the VM needs 4096 MiB.")
+        // Only a node with dynamic memory also needs the 80 MiB of QEMU.
+        let limits = [node(free: 4_096, reclaimable: nil), node(free: 4_175, reclaimable: 0), node(free: 4_176, reclaimable: 0)]
+        #expect(try limits.map { place([try log.vm], on: $0).nodes.count } == [1, 0, 1])
         try log.report(.verified(startupMiB: 800))
         let vm = try log.vm
         #expect(vm.startMemoryMiB == 1_058 && place([vm], on: tight).nodes.count == 1)

@@ -118,6 +118,30 @@ struct MemoryAllocationTests {
         #expect(committed(claims, claims.map(\.assignedMiB)) <= pool)
     }
 
+    @Test("A start waits while the guests return memory, and at most 30 s for the next part")
+    func waitsForProgress() {
+        var (wait, guest) = (MemoryWait(at: .zero), claim())
+        func step(spare: Int, at seconds: Int) -> MemoryWait.Decision {
+            wait.step([guest], spareMiB: spare, uncommittedMiB: spare, reserveMiB: 4_096, at: .seconds(seconds))
+        }
+        #expect(step(spare: -1_000, at: 0) == .wait && step(spare: -1_000, at: 30) == .wait)
+        guest.assignedMiB = 3_500
+        #expect(step(spare: -500, at: 31) == .wait && step(spare: -500, at: 61) == .wait)
+        #expect(step(spare: -500, at: 62) == .reject(cause: "Its guests have stopped returning memory."))
+        #expect(step(spare: 0, at: 63) == .start)
+    }
+
+    @Test("A start takes at most half the host's reserve, and outlasts a guest that cannot shrink for a moment")
+    func keepsReserve() {
+        var wait = MemoryWait(at: .zero)
+        func step(spare: Int, canShrink: Bool = false, at seconds: Int) -> MemoryWait.Decision {
+            wait.step([claim(canShrink: canShrink)], spareMiB: spare, uncommittedMiB: spare, reserveMiB: 512, at: .seconds(seconds))
+        }
+        #expect(step(spare: -256, at: 0) == .start)
+        #expect(step(spare: -257, at: 5) == .wait && step(spare: -257, canShrink: true, at: 6) == .wait)
+        #expect(step(spare: -257, at: 12) == .reject(cause: "Its guests have no unused memory to return."))
+    }
+
     @Test("A node with 8,000 VMs of up to 4 TiB uses its pool")
     func large() {
         var random = SeededGenerator(seed: 1)

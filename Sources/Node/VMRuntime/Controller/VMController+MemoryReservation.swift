@@ -39,8 +39,8 @@ extension VMController {
             try await self.commitMemory(for: definition, atLeastMiB: least, isColdBoot: isColdBoot, inheriting: inherited)
         }
         try storeAssignedSize(size, of: definition)
-        if launch.isIncoming { return try await waitForMemory(of: definition) }
-        let isReleased: Void? = try await yielding { () async throws in try await waitForMemory(of: definition) }
+        if launch.isIncoming { return try await waitForMemory() }
+        let isReleased: Void? = try await yielding { () async throws in try await waitForMemory() }
         guard isReleased != nil else { throw error(.refused, "The start of \(name) was canceled because the VM was powered off.") }
     }
 
@@ -84,22 +84,19 @@ extension VMController {
     }
 
     /// The reservation has made the node's spare memory negative, which makes ``MemoryManager`` shrink other guests.
-    private func waitForMemory(of definition: VMDefinition) async throws {
-        var (least, progressAt) = (Int.max, clock.now)
-        while true {
-            let claims = tools.memoryManager.claims
-            let host = try await memory()
-            if host.spare >= 0 { return }
-            let releasing = MemoryAllocation(of: claims, spareMiB: host.spare).releasingMiB(of: claims)
-            // Placement does not count QEMU's overhead for a VM with its full size, so a small deficit must not prevent a failover.
-            if releasing == 0, host.uncommitted + host.reserve + definition.hostMemoryMiB - definition.memoryMiB >= 0 { return }
-            if releasing < least { (least, progressAt) = (releasing, clock.now) }
-            let isStalled = clock.now - progressAt > BalloonCheck.timeout
-            guard releasing > 0, !isStalled else {
-                let cause = isStalled ? "Its guests have stopped returning memory." : "Its guests have no unused memory to return."
+    private func waitForMemory() async throws {
+        var wait = MemoryWait(at: clock.now)
+        let previousNote = rest.note
+        defer { rest.note = previousNote }
+        for await _ in ticks(every: .milliseconds(200), startsNow: true, clock: clock) {
+            let (claims, host) = (tools.memoryManager.claims, try await memory())
+            switch wait.step(claims, spareMiB: host.spare, uncommittedMiB: host.uncommitted, reserveMiB: host.reserve, at: clock.now) {
+            case .start: return
+            case .wait: rest.note = "Waiting for other guests on \(node) to return \(-host.spare) MiB of memory."
+            case .reject(let cause):
                 throw error(.refused, "\(node) lacks \(-host.spare) MiB of memory for \(name). \(cause) Stop a VM, or use another node.")
             }
-            guard await clock.sleep(for: .milliseconds(200)) else { throw CancellationError() }
         }
+        throw CancellationError()
     }
 }

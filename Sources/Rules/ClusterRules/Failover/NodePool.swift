@@ -74,12 +74,13 @@ struct NodePool {
     mutating func scores(for machine: ClusterMachine) -> [Score] {
         let policy = machine.policy ?? MachinePolicy()
         let (apart, together) = (policy.apart.flatMap { groups[$0] }, policy.together.flatMap { groups[$0] })
-        let (isRunning, neededMiB) = (machine.desired == .running, machine.neededMemory + overheadMiB(of: machine))
+        let (isRunning, neededMiB, overheadMiB) = (machine.desired == .running, machine.neededMemory, machine.uncountedMemory)
         let shortfalls = shortfalls(for: machine)
         var scores: [Score] = []
         scores.reserveCapacity(ids.count)
         for index in ids.indices {
-            guard !isRunning || freeMiB[index] + reclaimableMiB[index] >= neededMiB && shortfalls?[index].obstacle == nil,
+            let capacityMiB = freeMiB[index] + reclaimableMiB[index] - (countsOverhead(at: index) ? overheadMiB : 0)
+            guard !isRunning || capacityMiB >= neededMiB && shortfalls?[index].obstacle == nil,
                 policy.possibleOwners.isEmpty || policy.possibleOwners.contains(facts[index].node)
             else { continue }
             scores.append(
@@ -96,7 +97,7 @@ struct NodePool {
 
     /// Places a VM on a node.
     mutating func assign(_ machine: ClusterMachine, to index: Int) {
-        freeMiB[index] -= machine.neededMemory + overheadMiB(of: machine)
+        freeMiB[index] -= machine.neededMemory + (countsOverhead(at: index) ? machine.uncountedMemory : 0)
         if machine.desired == .running {
             for name in machine.machine.definition.hostDevices { facts[index].freeDevices?[name]? -= 1 }
         }
@@ -114,7 +115,8 @@ struct NodePool {
         let listed = node == nil ? few : ids.indices.filter { facts[$0].node == node }
         let shortfalls = shortfalls(for: machine)
         var reasons = listed.compactMap { index -> String? in
-            let (name, free) = (facts[index].node, freeMiB[index] + reclaimableMiB[index] - overheadMiB(of: machine))
+            let overheadMiB = countsOverhead(at: index) ? machine.uncountedMemory : 0
+            let (name, free) = (facts[index].node, freeMiB[index] + reclaimableMiB[index] - overheadMiB)
             if !owners.isEmpty, !owners.contains(name) { return "\(name) is not a possible owner" }
             guard machine.desired == .running else { return nil }
             if let obstacle = shortfalls?[index].obstacle { return obstacle.text }
@@ -173,9 +175,8 @@ struct NodePool {
         return found
     }
 
-    private func overheadMiB(of machine: ClusterMachine) -> Int {
-        countsOverhead ? machine.machine.definition.hostMemoryMiB - machine.machine.definition.memoryMiB : 0
-    }
+    /// A node with dynamic memory starts a VM only if it can commit all its memory. See ``MemoryWait``.
+    private func countsOverhead(at index: Int) -> Bool { countsOverhead || facts[index].memoryReclaimableMiB != nil }
 
     private mutating func joinGroups(of machine: ClusterMachine, at index: Int) {
         let count = ids.count

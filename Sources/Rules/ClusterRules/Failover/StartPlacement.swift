@@ -38,7 +38,7 @@ extension ClusterState {
             let cause = acceptsVMs(node.id) ? "does not respond" : "is \(node.state.rawValue) and accepts no VMs"
             return .impossible(reason: "\(name) \(cause). See: apus node list")
         }
-        facts.memoryAvailableMiB = vm.startDefinition.memoryMiB
+        (facts.memoryAvailableMiB, facts.memoryReclaimableMiB) = (vm.startDefinition.memoryMiB, nil)
         facts.freeDevices = mappedDevices(on: name)
         return DestinationChoice(for: vm.afterStart, in: self, on: [node.id: facts])
     }

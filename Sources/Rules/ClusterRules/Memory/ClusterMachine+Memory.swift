@@ -24,6 +24,12 @@ extension ClusterMachine {
         return machine.definition.requiredMemoryMiB(assignedMiB: startupMiB(of: machine.definition))
     }
 
+    /// What the node commits in addition to ``neededMemory``. For a VM with its full size, that is the overhead of QEMU.
+    var uncountedMemory: Int {
+        guard desired == .running else { return 0 }
+        return machine.definition.committedMiB(assignedMiB: startupMiB(of: machine.definition)) - neededMemory
+    }
+
     private func startupMiB(of definition: VMDefinition) -> Int {
         let measured = balloon?.memoryMiB == definition.memoryMiB ? balloon?.startupMiB : nil
         return definition.clampedMemory((savedState == nil ? measured : savedState?.assignedMiB) ?? definition.memoryMiB)
