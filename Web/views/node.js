@@ -9,7 +9,7 @@ import { eventsAbout, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { complaintsOf } from '../state/complaints.js'
 import { usesNFS } from '../state/disks.js'
-import { isOn, machinesByOwner, nameOf } from '../state/machines.js'
+import { isOn, machinesByOwner, memoryOf, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { impactOf, problemsOfNode, protectionOf } from '../state/protection.js'
 import { hidesQuorum } from '../state/setup.js'
@@ -50,6 +50,7 @@ export function Node({ name }) {
         h(EventList, { events: events.slice(0, 8) })),
       h('section',
         member?.state === 'isolated' ? h(Isolation, { name }) : isAway ? h(WhatToDo, { name, awaitsPowerOff }) : h(Load, { name, load: cluster.load.get(name) }),
+        node.facts && h(Memory, { facts: node.facts }),
         node.facts && h(Versions, { facts: node.facts }))),
     node.facts && h(Devices, { name, facts: node.facts, mayAddVolume: cluster.nodes.size === 1 && !refusal(session, 'administrator') }))
 }
@@ -70,7 +71,7 @@ const Machines = ({ machines, cluster }) => together(
       h('th', { scope: 'row' }, h('a', { href: pageOf('machines', nameOf(machine)) }, nameOf(machine))),
       h('td', h(ConditionText, { is: machineCondition(machine) })),
       h('td', h(ProtectionCell, { protection: protectionOf(machine, cluster) })),
-      h('td.number.less', mebibytes(machine.machine.definition.memoryMiB)))))))
+      h('td.number.less', mebibytes(memoryOf([machine])))))))
 
 /** @param {{ name: string, load?: NodeLoad }} props */
 const Load = ({ name, load }) => load && together(
@@ -81,6 +82,16 @@ const Load = ({ name, load }) => load && together(
     h('b', percent(load.cpu))),
   h('p.quiet', `Memory in use: ${outOf(bytes(load.memoryUsedBytes), bytes(load.memoryBytes))}.`),
   h(History, { subject: name, tops: { memory: load.memoryBytes } }))
+
+/**
+ * Only a node that runs VMs with dynamic memory reports reclaimable memory.
+ * @param {{ facts: NodeFacts }} props
+ */
+const Memory = ({ facts }) => facts.memoryReclaimableMiB === undefined ? null : together(
+  h('h2.subhead', 'Memory for new VMs'),
+  h('dl.facts',
+    h('dt', 'Free'), h('dd', mebibytes(facts.memoryAvailableMiB)),
+    h('dt', 'Reclaimable'), h('dd', `${mebibytes(facts.memoryReclaimableMiB)} from VMs with dynamic memory`)))
 
 /** @param {{ facts: NodeFacts }} props */
 const Versions = ({ facts }) => together(
