@@ -26,8 +26,8 @@ serial_has() { on "$1" 60 "cat $(serial_log "$2")" | grep -aoE "$3"; }
 # in_guest HOST VM COMMAND - runs a command on the serial console, and prints its output as one line.
 in_guest() {
   local mark=R$RANDOM$RANDOM line
-  # The quotes keep the echo of the input from matching.
-  line=$(printf '\n%s\n' "echo $mark'<'\$($3)'>'" | base64 -w 0)
+  # The quotes keep the echo of the input from matching. The space keeps a subshell from being parsed as arithmetic.
+  line=$(printf '\n%s\n' "echo $mark'<'\$( $3)'>'" | base64 -w 0)
   on "$1" 120 "(echo $line | base64 -d; sleep 10) | socat - UNIX-CONNECT:/run/apus/machines/$2/serial.sock >/dev/null" \
     || die "cannot open the serial console of $2"
   eventually 180 "$2 runs \`$3\`" serial_has "$1" "$2" "$mark<.*>"

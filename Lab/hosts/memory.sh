@@ -11,9 +11,9 @@ nodes=(n1)
 has() { [ "$(vm_field "$1" "$2")" = "$3" ]; }
 is_shrunk() { has greedy balloon working && [ "$(vm_field greedy assignedMiB)" -lt 600 ]; }
 has_ended() { on n1 20 "[ ! -e /proc/$1/exe ]"; }
-# overrun - unloads the balloon driver, and fills the memory of the guest.
+# overrun - unloads the balloon driver, and fills more memory than the guest has beside the other VM, but less than it gets alone.
 overrun() {
-  in_guest n1 greedy '(sleep 20; rmmod virtio_balloon; mkdir /t; mount -t tmpfs -o size=1g t /t; dd if=/dev/zero of=/t/x bs=1M count=850) >/dev/null 2>&1 &'
+  in_guest n1 greedy '(sleep 20; rmmod virtio_balloon; mkdir /t; mount -t tmpfs -o size=1g t /t; dd if=/dev/zero of=/t/x bs=1M count=650) >/dev/null 2>&1 &'
 }
 # check_host - checks that the other VM still has its process, and that the host never ran out of memory.
 check_host() {
@@ -69,4 +69,8 @@ check_host
 on n1 120 "apus vm stop other --force" || die "cannot stop the other VM"
 eventually 300 "the guest resumes" has greedy isPaused false
 ! has_ended "$pid" || die "the guest was killed"
+
+step "validation can set a limit"
+report=$(on n1 300 "apus validate --tests system/dynamic-memory --json") || die "the validation failed: $report"
+[[ $report == *"n1 can limit the memory of VMs"* ]] || die "the validation did not pass: $report"
 step "done"

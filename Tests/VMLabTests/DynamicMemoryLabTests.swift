@@ -40,13 +40,52 @@ struct DynamicMemoryLabTests {
         try await wait(for: low) { ($0.dynamicMemory?.assignedMiB ?? .max) < 512 }
 
         try await high.edit { $0.minMemoryMiB = 1_024 }
-        let fill = "rmmod virtio_balloon; mkdir /t; mount -t tmpfs -o size=1g t /t; dd if=/dev/zero of=/t/x bs=1M count=850"
-        _ = try await low.run("(sleep 2; \(fill)) >/dev/null 2>&1 &", on: ClusterStage.n1)
-        try await wait(for: low) { $0.state == .paused && $0.dynamicMemory?.isPaused == true && $0.startupMemoryMiB == 1_024 }
+        try await overrun(low, on: ClusterStage.n1)
         for other in [high, fixed] { #expect(try await client.machine(other.name).state == .running) }
         _ = try await client.stopMachine(fixed.name, force: true)
         try await wait(for: low) { $0.state == .running && $0.dynamicMemory?.balloon == .failed }
         for vm in [low, high, fixed] { try await vm.delete() }
+    }
+
+    @Test("Hot-added memory shrinks, post-copy keeps the guest small, and a migration resumes a paused guest", .timeLimit(.minutes(20)))
+    func hotAddAndPostCopy() async throws {
+        let (n1, n2, stage) = (ClusterStage.n1, ClusterStage.n2, try await limitedStage())
+        let vm = try await startDynamicVM(7, .normal, in: stage)
+        try await vm.edit { $0.memoryMiB = 1_280 }
+        try await wait(for: vm) { $0.dynamicMemory?.assignedMiB == 1_280 && $0.startupMemoryMiB == 1_280 }
+        _ = try await vm.run("for f in /sys/devices/system/memory/*/online; do echo 1 >$f; done", on: n1)
+        #expect(try await guestMiB(of: vm, on: n1) > 1_200)
+        let fixed = try await createFixedVM(8, memoryMiB: 1_400, in: stage)
+        try await fixed.bring(to: n2)
+
+        // The guest writes faster than the link sends, so only post-copy can finish the migration.
+        let checksum = try await vm.run("dd if=/dev/urandom of=/a bs=1M count=24 2>/dev/null; md5sum /a", on: n1)
+        _ = try await vm.run("(while [ ! -e /end ]; do dd if=/a of=/b bs=1M conv=notrunc; done) >/dev/null 2>&1 &", on: n1)
+        let hold = try stage.node(n1).hold("committing")
+        let migration = try await vm.client(n1).startMigration(
+            MigrationOrder(
+                vm: vm.name, destination: n2, kind: .live, maxBlackoutMilliseconds: 1, bandwidthBitsPerSecond: 200_000_000,
+                autoConverge: false, postCopy: true))
+        try await vm.wait(for: .committing, of: migration, within: 240)
+        try await stage.lab.limit(to: BitRate("20Mbit"))
+        try hold.release()
+        try await vm.wait(for: .postCopy, of: migration, within: 40)
+        try await stage.lab.limit(to: nil)
+        let record = try await vm.record(of: migration)
+        try #require(record.outcome == .completed, "\(record.message)")
+        #expect(try await vm.run("touch /end; md5sum /a", on: n2) == checksum)
+        try await wait(for: vm, on: n2) { status in
+            guard let memory = status.dynamicMemory, memory.demandMiB != nil, status.guest?.memory != nil else { return false }
+            return memory.balloon == .working && memory.assignedMiB < 700 && memory.residentMiB < 900
+                && status.guest?.unusedResources == nil
+        }
+        #expect(try await guestMiB(of: vm, on: n2) < 700)
+
+        try await overrun(vm, mebibytes: 1_000, on: n2)
+        try await vm.migrate(to: n1)
+        try await wait(for: vm) { $0.owner == n1 && $0.state == .running && $0.dynamicMemory?.isPaused == false }
+        #expect(try await vm.run("md5sum /a", on: n1) == checksum)
+        for vm in [vm, fixed] { try await vm.delete() }
     }
 
     @Test("A VM migrates and fails over to a node that lacks its maximum", .timeLimit(.minutes(20)))
@@ -83,7 +122,10 @@ struct DynamicMemoryLabTests {
     private func startDynamicVM(_ number: Int, _ priority: MachinePolicy.Priority, in stage: ClusterStage) async throws -> GuestMachine {
         let vm = GuestMachine(stage, number: number, guest: .linux)
         try await vm.create(bootsFromDisk: false)
-        try await vm.edit { ($0.memoryMiB, $0.minMemoryMiB, $0.memoryPriority) = (1_024, 256, priority == .normal ? nil : priority) }
+        try await vm.edit {
+            ($0.memoryMiB, $0.minMemoryMiB, $0.maxMemoryMiB) = (1_024, 256, 2_048)
+            $0.memoryPriority = priority == .normal ? nil : priority
+        }
         try await vm.bring(to: ClusterStage.n1)
         try await wait(for: vm) { $0.dynamicMemory?.balloon == .working && ($0.startupMemoryMiB ?? .max) < 1_024 }
         return vm
@@ -94,6 +136,15 @@ struct DynamicMemoryLabTests {
         try await vm.create(bootsFromDisk: false)
         try await vm.edit { $0.memoryMiB = memoryMiB }
         return vm
+    }
+
+    /// Unloads the balloon driver and fills the memory, until the node pauses the guest and the log has no startup size.
+    private func overrun(_ vm: GuestMachine, mebibytes: Int = 850, on node: NodeName) async throws {
+        let fill = "rmmod virtio_balloon; mkdir /t; mount -t tmpfs -o size=1g t /t; dd if=/dev/zero of=/t/x bs=1M count=\(mebibytes)"
+        _ = try await vm.run("(sleep 2; \(fill)) >/dev/null 2>&1 &", on: node)
+        try await wait(for: vm, on: node) {
+            $0.state == .paused && $0.dynamicMemory?.isPaused == true && $0.startupMemoryMiB == $0.machine.definition.memoryMiB
+        }
     }
 
     private func guestMiB(of vm: GuestMachine, on node: NodeName) async throws -> Int {

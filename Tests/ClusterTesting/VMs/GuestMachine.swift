@@ -142,8 +142,8 @@ extension GuestMachine {
     /// Runs a command on the console of a Linux guest, and returns its output.
     func run(_ command: String, on node: NodeName, within seconds: Double = 120) async throws -> String {
         let mark = UUID().uuidString.prefix(8)
-        // The console shows the line itself, too.
-        let line = "echo \"<\"\(mark):$(\(command)):\(mark)"
+        // The console shows the line itself, too. The space keeps a subshell from being parsed as arithmetic.
+        let line = "echo \"<\"\(mark):$( \(command)):\(mark)"
         try await type(line, on: node)
         let path = try folder(on: node) + "/serial.log"
         let words = try await waitForValue(within: seconds, every: 200) { () -> String? in

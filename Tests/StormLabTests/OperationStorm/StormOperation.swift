@@ -24,7 +24,7 @@ struct StormOperation {
         (self.name, self.isLong, self.isApplicable, self.run) = (name, isLong, isApplicable, run)
     }
 
-    static let onVMs = power + disks + encryption + firewall + snapshots + copies + maintenance + onBackends + onCeph
+    static let onVMs = power + disks + encryption + firewall + memory + snapshots + copies + maintenance + onBackends + onCeph
     static let all = onVMs + onImages
 
     static let onImages: [Self] = [
@@ -66,20 +66,13 @@ struct StormOperation {
         // The smaller sizes take effect at the next start, after which the VM can grow again.
         whileRunning("hot-add") { call in
             let (memory, vcpus) = (call.pick([32, 160]), call.pick([1, 2]))
-            // The guest has no balloon driver, so a VM with dynamic memory must keep its full size through all operations.
             let minimum: Int? = memory == 160 ? call.pick([nil, 128, 144]) : nil
             let settings = "memory=\(memory)MiB vcpus=\(vcpus) minMemory=\(minimum.map { "\($0)MiB" } ?? "none")"
             try await call.apus("vm set \(call.vm) \(settings)") {
                 let definition = $0.planned ?? $0.machine.definition
-                return definition.memoryMiB == memory && definition.vcpus == vcpus && definition.minMemoryMiB == minimum
-            }
-        },
-        Self("memory-priority") { call in
-            let priority = call.pick(MachinePolicy.Priority.allCases)
-            try await call.apus("vm set \(call.vm) memoryPriority=\(priority.rawValue)") {
-                let definition = $0.machine.definition
-                let hasFullSize = $0.dynamicMemory.map { $0.assignedMiB >= definition.bootMemoryMiB } ?? true
-                return definition.memoryPriority ?? .normal == priority && hasFullSize
+                // That operation changes the same settings.
+                let isOverwritten = call.storm.calls["limit-memory"]?.vm === call.vm
+                return definition.vcpus == vcpus && (isOverwritten || definition.memoryMiB == memory && definition.minMemoryMiB == minimum)
             }
         },
         whileRunning("replace-qemu") { call in
