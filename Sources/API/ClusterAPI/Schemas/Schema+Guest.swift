@@ -6,3 +6,5 @@ extension UnusedResources: Described {}
 extension GuestInterface: Described {}
 extension GuestFileSystem: Described {}
 extension GuestMemoryUsage: Described {}
+extension DynamicMemoryStatus: Described {}
+extension BalloonState: Described {}
