@@ -29,9 +29,8 @@ extension FailoverCoordinator {
         var state: UpdateStep.OutdatedQEMU { next != nil ? .present : failure != nil ? .irreplaceable : .absent }
     }
 
-    /// - Returns: nil if the node does not respond.
-    func outdatedVMs(on node: ClusterNode, in update: ClusterUpdate) async -> OutdatedVMs? {
-        guard let known = try? await nodes.machines(on: node.name) else { return nil }
+    func outdatedVMs(on node: ClusterNode, in update: ClusterUpdate) async throws(APIError) -> OutdatedVMs {
+        let known = try await nodes.machines(on: node.name)
         let requests = known.filter { $0.runs(on: node) && $0.qemu?.isOutdated == true }.map(\.machine.name).sorted()
             .map { Replacements.Request(update: update.id, node: node.name, vm: $0) }
         replacements.failures = replacements.failures.filter { $0.key.update == update.id }

@@ -25,7 +25,10 @@ extension FailoverCoordinator {
         var progress = isReachable ? try? await nodes.hostUpdate(of: node.name) : nil
         var outdated = OutdatedVMs()
         if progress?.phase == .installed || progress?.phase == .current {
-            if let found = await outdatedVMs(on: node, in: update) { outdated = found } else { progress = nil }
+            do throws(APIError) { outdated = try await outdatedVMs(on: node, in: update) } catch {
+                await announce("The update is waiting for \(node.name) to list its VMs.", remarks: error.message)
+                progress = nil
+            }
         }
         var step = UpdateStep(
             for: node, progress, hasMachines: await hasMachines(node, state), in: update,
