@@ -14,7 +14,7 @@ extension ClusterState {
             throw .invalidSetting(
                 "All rule sets together can have at most \(FirewallRuleSet.totalByteLimit >> 10) KiB of text. Combine or remove rules.")
         }
-        ruleSets = all
+        replaceRuleSets(with: all)
         let tags = set.tags.isEmpty ? nil : set.tags.map(\.rawValue).joined(separator: ", ")
         recordEvent(.ruleSetConfigured, with: ["ruleSet": set.name.rawValue, "rules": "\(set.rules.count)", "tags": tags], at: place)
     }
@@ -26,9 +26,18 @@ extension ClusterState {
             throw .invalidSetting(
                 "Rule set \(name) is attached to network adapters of \(abbreviatedList(users, showing: 20)). Detach it first.")
         }
-        ruleSets?[name] = nil
-        if ruleSets?.isEmpty == true { ruleSets = nil }
+        replaceRuleSets(with: (ruleSets ?? [:]).filter { $0.key != name })
         recordEvent(.ruleSetRemoved, with: ["ruleSet": name.rawValue], at: place)
+    }
+
+    /// Stores the rule sets. A deleted VM that no set selects any more gets its previous sets attached, because the administrator
+    /// has confirmed the change only for the existing VMs.
+    private mutating func replaceRuleSets(with sets: [RuleSetName: FirewallRuleSet]) {
+        for (index, deleted) in (deletedMachines ?? []).enumerated() where deleted.machine.definition.ruleSetNames(in: sets).isEmpty {
+            let definition = deleted.machine.definition
+            deletedMachines?[index].machine.definition = definition.requiring(definition.ruleSetNames(in: ruleSets ?? [:]), in: sets)
+        }
+        ruleSets = sets.isEmpty ? nil : sets
     }
 
     /// The sorted names of the VMs that each rule set filters, now or after their next start. Unused sets are omitted.
