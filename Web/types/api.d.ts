@@ -1227,6 +1227,7 @@ interface VirtualMachine {
   isIncomplete?: boolean  // True while the VM is being created or deleted. Otherwise absent.
   moreExtents?: Record<string, { byteCount: number, byteOffset: number, disk: string }[]>  // Additional extents of disks that have grown.
   moves?: Record<string, { encryption?: { key: string, nonce: string }, extents: { byteCount: number, byteOffset: number, disk: string }[], isDone: boolean }>  // Disks that are being moved to another volume, by disk name.
+  needsInitialVariables?: boolean  // True until a change to UEFI has written the initial variables. Requires configuration level 25.
   origin?: { id: string, repository: string }  // Backup that supplies the data that has not been restored to the disks yet. Requires configuration level 8.
   ownershipSlot: { disk: string, index: number }  // Location of the ownership record, which names the node that is allowed to run the VM.
   partialSnapshot?: string  // Snapshot that is being created or deleted and cannot be used. Requires configuration level 6.

@@ -12,8 +12,10 @@ extension StorageComponent {
         return try await storage.content(of: machine.location(of: VirtualMachine.firmwareVariablesName))
     }
 
-    /// Whether the space for the UEFI variables of a VM contains a variable store. An interrupted change can leave old data there.
+    /// Whether the space for the UEFI variables of a VM contains its variable store. An interrupted change can leave old data there.
     package nonisolated func hasVariableStore(_ machine: VirtualMachine) async throws -> Bool {
+        guard machine.needsInitialVariables != true else { return false }
+        // A change below configuration level 25 has not set that field, so the content is checked too.
         guard machine.firmwareVariables != nil, try await !storage.lacksHeader(machine.location(of: VirtualMachine.firmwareVariablesName)),
             let bytes = try await openFirmwareVariables(of: machine)
         else { return false }

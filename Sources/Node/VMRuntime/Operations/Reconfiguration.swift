@@ -185,8 +185,13 @@ package enum Reconfiguration {
         var missing = machine.missingRoom(for: wanted)
         let needsVariables = wanted.firmware == .uefi && machine.firmwareVariables == nil
         if needsVariables { missing[VirtualMachine.firmwareVariablesName] = UEFIFirmware().variablesByteCount }
-        let larger = missing.isEmpty ? machine : try await vm.allocator.change(.extend(machine: machine.name, disks: missing)).machine
-        guard let larger else { throw vm.error(.failed, "Failed to allocate space for \(machine.name).") }
+        if needsVariables, await vm.registry.state?.hasLevel(ClusterState.initialVariablesLevel) == true {
+            var marked = machine
+            marked.needsInitialVariables = true
+            try await vm.commit(marked)
+        }
+        let grown = missing.isEmpty ? machine : try await vm.allocator.change(.extend(machine: machine.name, disks: missing)).machine
+        guard var larger = grown else { throw vm.error(.failed, "Failed to allocate space for \(machine.name).") }
         // Space from an interrupted change is zeroed too, because its content is unknown.
         var unzeroed: [(bytes: any ImageBytes, start: UInt64)] = []
         for disk in wanted.disks {
@@ -209,6 +214,11 @@ package enum Reconfiguration {
         }
         if createsVariables, let variables = try await vm.createFirmwareVariables(of: larger) {
             try await vm.writeFirmwareVariables(to: variables, of: wanted)
+            try await variables.synchronize()
+        }
+        if wanted.firmware == .uefi, larger.needsInitialVariables != nil {
+            larger.needsInitialVariables = nil
+            try await vm.commit(larger)
         }
         guard !unzeroed.isEmpty else { return larger }
         try vm.update { $0.machine = larger }

@@ -67,6 +67,8 @@ extension ClusterState {
     public static let directoryLevel = 24
     /// From here on VMs can be encrypted.
     public static let encryptionLevel = 24
+    /// From this level on, the log records that the space for the UEFI variables of a VM has not been written yet.
+    public static let initialVariablesLevel = 25
     /// From this level on, VMs can have firewall rules.
     public static let firewallLevel = 25
     /// From this level on, VMs can have dynamic memory.

@@ -69,6 +69,7 @@ extension VMDefinition {
 extension VirtualMachine {
     /// The least ``ClusterCommand/level`` at which every node keeps all of it.
     public var level: Int {
+        if needsInitialVariables != nil { return max(ClusterState.initialVariablesLevel, definition.level) }
         if !encryptionKeyIDs.isEmpty || erasure != nil { return max(ClusterState.encryptionLevel, definition.level) }
         if pendingRemovals != nil { return max(ClusterState.outcomeLevel, definition.level) }
         if hasJournal != nil { return max(ClusterState.siteLevel, definition.level) }

@@ -11,6 +11,10 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
     public var detached: [VMDisk]?
     /// Extent of the UEFI variables. Only for a UEFI VM.
     public var firmwareVariables: Extent?
+    /// True until a change to UEFI has written the initial variables. Requires configuration level 25.
+    ///
+    /// Until then, ``firmwareVariables`` can contain the variables and the TPM state of another VM.
+    public var needsInitialVariables: Bool?
     /// Location of the ownership record, which names the node that is allowed to run the VM.
     public var ownershipSlot: OwnershipSlot
     /// True while the VM is being created or deleted. Otherwise absent.
