@@ -20,15 +20,15 @@ struct CombinedFeatureTests {
             let (hq, dr) = (sites.hq, sites.dr)
             var vm = try await CombinedGuest(in: sites)
             let guest = vm.guest
-            try await vm.verify("start", on: "n1", at: hq, boots: 1)
+            try await vm.verify("start", on: "n1", at: hq)
 
             // From here on, neither node has the maximum of the VM.
             try await vm.fill("n2", at: hq)
             try await guest.withTCPConnection { try await hq.apus("vm migrate web1 --to n2") }
-            try await vm.verify("migration", on: "n2", at: hq, boots: 1)
+            try await vm.verify("migration", on: "n2", at: hq, hasBooted: false)
 
             try await hq.node("n2").powerOff()
-            try await vm.verify("failover", on: "n1", at: hq, boots: 2)
+            try await vm.verify("failover", on: "n1", at: hq)
             try await hq.powerOn()
 
             let repository = try TemporaryPath.directory("combined", in: "/tmp")
@@ -41,12 +41,12 @@ struct CombinedFeatureTests {
             // A restored VM needs its maximum until its balloon has passed the test again.
             try await hq.apus("vm stop \(CombinedGuest.filler(on: "n1")) --force")
             try await hq.apus("vm start web1 --on n1")
-            try await vm.verify("restore", on: "n1", at: hq, boots: 3)
+            try await vm.verify("restore", on: "n1", at: hq)
 
             try await guest.replicate(every: "1h")
             try await hq.powerOff()
             try await dr.apus("replica failover web1 --yes")
-            try await vm.verify("site-failover", on: "n1", at: dr, boots: 4)
+            try await vm.verify("site-failover", on: "n1", at: dr)
 
             // The probes can fail: they find the data after a decryption, and reach the closed port after a rule has opened it.
             try await dr.apus("replica commit web1 --yes")

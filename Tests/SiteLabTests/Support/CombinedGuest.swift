@@ -10,14 +10,14 @@ import Testing
 
 /// The Linux VM `web1` with encryption, firewall rules and dynamic memory, and the checks of their effects.
 struct CombinedGuest {
-    /// The text in all data that ``verify(_:on:at:boots:)`` writes.
+    /// The text in all data that ``verify(_:on:at:hasBooted:)`` writes.
     static let marker = "SECRET-MARKER"
     /// The guest listens on this port, but no rule accepts it.
     static let closedPort = 8
     private static let echoPort = 7
     private static let nodeMiB = 1_300
     private static let maximumMiB = 1_024
-    /// The sizes of the guest on a full node. The minimum is far above its demand, so nothing else prevents a smaller size.
+    /// The sizes of the guest on a full node. The minimum is far above what it uses, so nothing else prevents a smaller size.
     private static let smallSizes = 512...544
 
     let guest: SiteGuest
@@ -54,14 +54,14 @@ struct CombinedGuest {
     ///
     /// - Parameters:
     ///   - step: One word that identifies the data of this step.
-    ///   - boots: The number of boots that the journal must show.
-    mutating func verify(_ step: String, on node: String, at site: TestSite, boots: Int) async throws {
+    ///   - hasBooted: Whether the step has booted the guest.
+    mutating func verify(_ step: String, on node: String, at site: TestSite, hasBooted: Bool = true) async throws {
         print("    Verifying web1 after its \(step)")
         try await wait(at: site) { $0.owner?.rawValue == node && $0.state == .running }
         try await guest.waitForWrites(at: site)
         try await verifyMemory(on: node, at: site)
         try await verifyFirewall(at: site)
-        try await verifyJournal(at: site, boots: boots)
+        try await verifyJournal(on: node, at: site, hasBooted: hasBooted)
         try await verifyData(adding: step, at: site)
         durableRecord = try await guest.waitForWrites(at: site)
     }
@@ -89,11 +89,12 @@ struct CombinedGuest {
         try await wait(at: site) { $0.dynamicMemory?.balloon == .working && ($0.startupMemoryMiB ?? .max) < Self.maximumMiB }
         try await fill(node, at: site)
         try await wait(at: site) { status in
-            guard let memory = status.dynamicMemory, let demandMiB = memory.demandMiB else { return false }
-            return memory.balloon == .working && Self.smallSizes.contains(memory.assignedMiB) && demandMiB < 320
+            guard let memory = status.dynamicMemory else { return false }
+            return memory.balloon == .working && Self.smallSizes.contains(memory.assignedMiB)
         }
 
-        // This VM would fit if the guest shrank to its demand.
+        // This VM would fit if the guest shrank to what it uses.
+        try await guest.run("awk '/^MemTotal/ { n += $2 } /^MemAvailable/ { n -= $2 } END { exit n > 200 * 1024 }' /proc/meminfo", at: site)
         let small = "small-\(node)"
         if try await site.status(of: VMName(small)) == nil { try await createIdleVM(small, committing: 160, on: node, at: site) }
         try await site.refuse("vm start \(small) --on \(node)", with: "memory")
@@ -113,12 +114,18 @@ struct CombinedGuest {
     }
 
     /// Reads the journal from exported disks, because the volume has only ciphertext.
-    private func verifyJournal(at site: TestSite, boots: Int) async throws {
+    private func verifyJournal(on node: String, at site: TestSite, hasBooted: Bool) async throws {
+        // After a boot, the guest continues from the last record that it finds.
+        let console = GuestConsole(try site.node(node).folder(of: guest.name) + "/serial.log")
+        let firstRecord: UInt64? = console.text.matches(of: /JOURNAL starts at (\d+)\s/).last.flatMap { UInt64($0.1) }
+        let isContinued = if hasBooted { (firstRecord ?? 0) > durableRecord } else { firstRecord == nil }
+        #expect(isContinued, "The guest wrote record \(durableRecord), and started at \(String(describing: firstRecord)).")
+
         let directory = try TemporaryPath.directory("export", in: "/tmp")
         defer { withExtendedLifetime(directory) {} }
         try await site.apus("vm backup web1 \(directory.path)/out --plaintext")
         let journal = try await SiteJournal.read(images: ["root", "data"].map { "\(directory.path)/out/web1-\($0).img" }, at: site)
-        #expect(journal.good && journal.boots == boots && journal.last >= durableRecord, "\(durableRecord): \(journal)")
+        #expect(journal.good && journal.last >= durableRecord, "\(durableRecord): \(journal)")
     }
 
     private mutating func verifyData(adding step: String, at site: TestSite) async throws {
@@ -145,9 +152,15 @@ struct CombinedGuest {
     private func wait(at site: TestSite, until condition: (VMStatus) -> Bool) async throws {
         var summary = "no status"
         try await requireEventually(within: 240, every: 500, "\(summary)") {
-            guard let status = try await site.status(of: guest.name) else { return false }
-            summary = "\(status.state) \(status.note ?? ""), \(String(describing: status.dynamicMemory))"
-            return condition(status)
+            do {
+                let status = try await site.client().machine(guest.name)
+                summary = "\(status.state) \(status.note ?? ""), \(String(describing: status.dynamicMemory))"
+                return condition(status)
+            } catch let error as APIError {
+                // Requests can fail during a failover.
+                summary = error.message
+                return false
+            }
         }
     }
 }
