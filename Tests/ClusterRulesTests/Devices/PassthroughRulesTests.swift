@@ -212,7 +212,8 @@ struct PassthroughRulesTests {
     @Test("Reservations release every VM except those with a storage adapter")
     mutating func partialFence() throws {
         #expect(!state.needsPowerFence(one))
-        cluster.state.machines[second]?.planned = try vm(second).machine.definition
+        let planned = try vm(second).machine.definition
+        cluster.state.machines[second]?.planned = planned
         cluster.state.machines[second]?.machine.definition.pciDevices = nil
         try fencePartly()
         #expect(state.needsPowerFence(one) && !state.needsPowerFence(two))
