@@ -52,6 +52,13 @@ struct ModelCluster {
         case .removeNetwork(let network): inventory.networks.removeAll { $0 == network }
         case .setRuleSet(let new, let old): inventory.ruleSets = inventory.ruleSets.filter { $0 != old } + [new]
         case .removeRuleSet(let old): inventory.ruleSets.removeAll { $0 == old }
+        case .setDeviceMapping(var new, let old):
+            // The address 0000:03:00.0 is an NVMe controller.
+            for (index, entry) in new.entries.enumerated() where entry.identity == nil {
+                new.entries[index].identity = .init(vendor: 1, product: 1, classCode: entry.address == "0000:03:00.0" ? 0x010802 : 0x030200)
+            }
+            inventory.deviceMappings = inventory.deviceMappings.filter { $0 != old } + [new.normalized]
+        case .removeDeviceMapping(let old): inventory.deviceMappings.removeAll { $0 == old }
         case .setBackupPlan(var plan, let old):
             if plan.timeZone.isEmpty { plan.timeZone = "Asia/Tokyo" }
             inventory.backupPlans = inventory.backupPlans.filter { $0.withoutS3Settings != old?.withoutS3Settings } + [plan]

@@ -15,6 +15,14 @@ struct PlanTests {
         --- {name: other, memory: 1G}
         """
 
+    /// Not in `fields.yaml`, because its lab has no host devices.
+    private static let passthrough = [
+        "{kind: device-mapping, name: gpu, description: 'Büro: A', devices: ['N2:0000:0A:00', 'n1:0000:01:00.1'], powerFencing: true}",
+        "{kind: device-mapping, name: key, devices: ['n1:serial:A, \"b\"', 'n2:1-2.3'], replicatedVMs: true}",
+        "{kind: device-mapping, name: spare, type: usb}",
+        "{name: ml, memory: 64M, pciDevices: [gpu, gpu], usbDevices: key, usb: true}",
+    ]
+
     /// Not in `fields.yaml`, because the lab has no S3 server.
     private static let s3Plan = bucketPlan("cloud", "s3: {region: north-1, bucketLookup: dns, proxy: 'http://proxy.example.org:3128'}")
 
@@ -94,7 +102,7 @@ struct PlanTests {
     func everyField() throws {
         var cluster = try ModelCluster()
         let appendOnly = "{kind: backup-plan, name: safe, repository: 'rest:https://vault.example.org/a', appendOnly: true}"
-        for document in try ModelCluster.fieldDocuments() + [appendOnly, Self.s3Plan] {
+        for document in try ModelCluster.fieldDocuments() + [appendOnly, Self.s3Plan] + Self.passthrough {
             let shown = try cluster.plan(document).steps.map { ApplyStep($0) }
             #expect(try cluster.apply(document) != [], "\(document)")
             #expect(try cluster.apply(document) == [], "\(document)")
@@ -107,11 +115,11 @@ struct PlanTests {
         "fields.yaml contains every field that the reader accepts",
         arguments: [
             "", "kind: network,", "kind: rule-set,", "kind: backup-plan,", "policy: {x: 1},", "disks: [{x: 1}],", "networks: [{x: 1}],",
-            "cloudInit: {x: 1},",
+            "cloudInit: {x: 1},", "kind: device-mapping,",
         ])
     func coverage(context: String) throws {
         let lists = try ModelCluster().problems("{\(context) x: 1}").compactMap { $0.firstMatch(of: /Valid fields: (.*)\./)?.1 }
-        let documents = try ModelCluster.fieldDocuments().joined() + Self.s3Plan
+        let documents = try ModelCluster.fieldDocuments().joined() + Self.s3Plan + Self.passthrough.joined()
         #expect(!lists.isEmpty)
         for field in lists.flatMap({ $0.split(separator: ", ") }) { #expect(documents.contains("\(field): ")) }
     }

@@ -15,6 +15,10 @@ extension ApplyStep {
             self.init(old == nil ? .create : .update, .ruleSet, new.name)
             changes = Self.differences(new.fields, from: old?.fields) + Self.differences(new.rules, from: old?.rules ?? [])
             (before, after) = (old.map(ManifestWriter.yaml), ManifestWriter.yaml(of: new))
+        case .setDeviceMapping(let new, let old):
+            self.init(old == nil ? .create : .update, .deviceMapping, new.name)
+            changes = Self.differences(new.fields, from: old?.fields)
+            (before, after) = (old.map(ManifestWriter.yaml), ManifestWriter.yaml(of: new))
         case .setBackupPlan(let new, let old):
             self.init(old == nil ? .create : .update, .backupPlan, new.name)
             changes = Self.differences(new.fields, from: old?.fields)
@@ -49,6 +53,9 @@ extension ApplyStep {
             before = ManifestWriter.yaml(of: old)
         case .removeRuleSet(let old):
             self.init(.delete, .ruleSet, old.name)
+            before = ManifestWriter.yaml(of: old)
+        case .removeDeviceMapping(let old):
+            self.init(.delete, .deviceMapping, old.name)
             before = ManifestWriter.yaml(of: old)
         case .removeNetwork(let old):
             self.init(.delete, .network, old.name)

@@ -10,6 +10,7 @@ enum ManifestObject {
     case vm(DesiredVM)
     case network(Desired<NetworkName, ClusterNetwork>)
     case ruleSet(Desired<RuleSetName, FirewallRuleSet>)
+    case deviceMapping(Desired<DeviceMappingName, DeviceMapping>)
     case backupPlan(Desired<BackupPlanName, BackupPlan>)
 }
 
@@ -21,14 +22,15 @@ extension DefinitionReader {
             return nil
         }
         let top = Dictionary(mapping.map { ($0.key.scalar?.string.lowercased() ?? "", $0.value) }) { first, _ in first }
-        let kind = value(top, "kind", "vm, network, rule-set or backup-plan") { ConfigurationKind(rawValue: $0.lowercased()) }
+        let kinds = "vm, network, rule-set, device-mapping or backup-plan"
+        let kind = value(top, "kind", kinds) { ConfigurationKind(rawValue: $0.lowercased()) }
         guard problems.isEmpty else { return nil }
         switch kind ?? .vm {
         case .vm: return vm(root, top, lineOffset, id).map(ManifestObject.vm)
         case .network: return network(root, lineOffset).map(ManifestObject.network)
         case .backupPlan: return backupPlan(root, lineOffset).map(ManifestObject.backupPlan)
         case .ruleSet: return ruleSet(root, lineOffset).map(ManifestObject.ruleSet)
-        case .deviceMapping: return nil
+        case .deviceMapping: return deviceMapping(root, lineOffset).map(ManifestObject.deviceMapping)
         }
     }
 
@@ -84,7 +86,7 @@ extension DefinitionReader {
         }
     }
 
-    // MARK: Networks, rule sets and backup plans
+    // MARK: Networks, rule sets, device mappings and backup plans
 
     private mutating func network(_ root: Node, _ lineOffset: Int) -> Desired<NetworkName, ClusterNetwork>? {
         guard let fields = fields(of: root, path: "", allowed: ["kind", "name", "state", "uplink", "vlan", "isolated", "note"]),
@@ -114,6 +116,28 @@ extension DefinitionReader {
         check(ruleSet.problem, "tags")
         ruleSet.rules = fields["rules"].map { rules($0, path: "rules") } ?? []
         return Desired(name: name, value: ruleSet, source: source(lineOffset))
+    }
+
+    private mutating func deviceMapping(_ root: Node, _ lineOffset: Int) -> Desired<DeviceMappingName, DeviceMapping>? {
+        let allowed = ["kind", "name", "state", "type", "description", "devices", "powerFencing", "replicatedVMs"]
+        guard let fields = fields(of: root, path: "", allowed: allowed), let name: DeviceMappingName = requiredName(fields)
+        else { return nil }
+        if isAbsent(fields) { return Desired(name: name, value: nil, source: source(lineOffset)) }
+        let nodes = fields["devices"].map { $0.sequence.map(Array.init) ?? [$0] } ?? []
+        let syntax = "NODE:ADDRESS, such as n1:0000:01:00.0, n1:1-2.3 or n1:serial:TEXT"
+        let entries = nodes.compactMap { value(["devices": $0], "devices", syntax) { DeviceEntry($0) } }
+        let type = value(fields, "type", "pci or usb") { DeviceKind(rawValue: $0.lowercased()) }
+        guard let kind = type ?? entries.first.flatMap({ DeviceKind(address: $0.address) }) else {
+            if problems.isEmpty { note("devices", "is missing. List at least one device, or set type to pci or usb.", line: lines[""]) }
+            return nil
+        }
+        var mapping = DeviceMapping(name: name, kind: kind, entries: entries)
+        check(mapping.problem, "devices")
+        mapping.description = text(fields, "description")
+        check(mapping.problem, "description")
+        mapping.needsPowerFencing = flag(fields, "powerFencing") == true ? true : nil
+        mapping.allowsReplicatedVMs = flag(fields, "replicatedVMs") == true ? true : nil
+        return Desired(name: name, value: mapping, source: source(lineOffset))
     }
 
     private mutating func backupPlan(_ root: Node, _ lineOffset: Int) -> Desired<BackupPlanName, BackupPlan>? {

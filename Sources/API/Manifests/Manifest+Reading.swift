@@ -32,6 +32,7 @@ extension Manifest {
                     case .vm(let vm): vms.append(vm)
                     case .network(let network): networks.append(network)
                     case .ruleSet(let ruleSet): ruleSets.append(ruleSet)
+                    case .deviceMapping(let mapping): deviceMappings.append(mapping)
                     case .backupPlan(let plan): backupPlans.append(plan)
                     }
                 } catch {

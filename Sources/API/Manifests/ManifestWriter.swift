@@ -5,16 +5,17 @@ import VMDefinitions
 
 /// Writes objects as configuration files, without secrets.
 public enum ManifestWriter {
-    /// One file for each network, rule set, complete VM and backup plan. Applying them to the same cluster changes nothing.
+    /// One file for each network, rule set, device mapping, complete VM and backup plan. Applying them to the same cluster changes nothing.
     public static func files(of inventory: ClusterInventory) -> [ConfigurationFile] {
         let networks = inventory.networks.map { ConfigurationFile(name: "networks/\($0.name).yaml", text: yaml(of: $0)) }
         let ruleSets = inventory.ruleSets.map { ConfigurationFile(name: "rule-sets/\($0.name).yaml", text: yaml(of: $0)) }
+        let mappings = inventory.deviceMappings.map { ConfigurationFile(name: "device-mappings/\($0.name).yaml", text: yaml(of: $0)) }
         let plans = inventory.backupPlans.map { ConfigurationFile(name: "backup-plans/\($0.name).yaml", text: yaml(of: $0)) }
         let vms = inventory.vms.filter { $0.machine.isIncomplete != true && !$0.isManagedByReplication }.map { vm in
             let text = yaml(of: vm.latestDefinition) + yaml(of: vm.policy ?? MachinePolicy())
             return ConfigurationFile(name: "vms/\(vm.machine.name).yaml", text: text, tags: vm.latestDefinition.tags)
         }
-        return networks + ruleSets + vms + plans
+        return networks + ruleSets + mappings + vms + plans
     }
 
     static func yaml(of definition: VMDefinition) -> String {
@@ -40,6 +41,10 @@ public enum ManifestWriter {
         return "kind: rule-set\n" + lines([ManifestField("name", ruleSet.name.rawValue)] + ruleSet.fields) + rules
     }
 
+    static func yaml(of mapping: DeviceMapping) -> String {
+        "kind: device-mapping\n" + lines([ManifestField("name", mapping.name.rawValue)] + mapping.fields)
+    }
+
     static func yaml(of plan: BackupPlan) -> String {
         "kind: backup-plan\n" + lines([ManifestField("name", plan.name.rawValue)] + plan.fields)
     }
@@ -49,7 +54,7 @@ public enum ManifestWriter {
     }
 }
 
-/// A setting of a policy, network, rule set or backup plan.
+/// A setting of a policy, network, rule set, device mapping or backup plan.
 struct ManifestField: Hashable {
     let key: String
     /// nil if the setting has no value.
@@ -96,6 +101,17 @@ extension FirewallRuleSet {
         [
             ManifestField("description", description), ManifestField("priority", "\(priority)"),
             ManifestField("tags", list: tags.map(\.rawValue)),
+        ]
+    }
+}
+
+extension DeviceMapping {
+    var fields: [ManifestField] {
+        [
+            ManifestField("type", kind.rawValue), ManifestField("description", description),
+            ManifestField("devices", list: entries.map(\.description)),
+            ManifestField("powerFencing", needsPowerFencing == true ? "true" : nil),
+            ManifestField("replicatedVMs", "\(allowsReplicatedVMs == true)"),
         ]
     }
 }

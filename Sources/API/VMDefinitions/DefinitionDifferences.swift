@@ -93,7 +93,7 @@ extension VMDefinition {
     /// What cloud-init is told of the network names the copy's adapters then. With a fixed IP address in it it is left out, and the copy asks for one by DHCP: two
     /// guests with one address are worse than none. For the same reason it may send from any IP address.
     public func copy(named name: VMName, id: UUID = UUID()) -> VMDefinition {
-        var copy = self
+        var copy = withHostDevices(of: nil)
         copy.name = name
         copy.id = id
         copy.isTemplate = nil

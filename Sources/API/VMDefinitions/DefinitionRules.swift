@@ -71,6 +71,7 @@ public enum DefinitionRules {
         interfaceProblems(definition.interfaces, into: &found)
         found.problems += deviceModelProblems(in: definition)
         found.problems += firewallProblems(in: definition)
+        found.problems += hostDeviceProblems(in: definition)
         found.problems += cloudInitProblems(in: definition)
         found.addUnparsable(VMSettings.vm, of: definition, in: "")
         for (index, disk) in definition.disks.prefix(maximumDisks).enumerated() {

@@ -83,7 +83,7 @@ extension VMDefinitionFile {
             changed.secureBootKeys = nil
         }
         // A later argument can raise a maximum or select the firmware, so only the node checks these settings. It also assigns the ports.
-        let checkedLast = ["minMemory", "maxMemory", "maxVcpus", "secureBoot", "tpm"]
+        let checkedLast = ["minMemory", "maxMemory", "maxVcpus", "secureBoot", "tpm", "pciDevices"]
         let problems = DefinitionRules.problems(in: changed.keepingPlaces()).filter { !checkedLast.contains($0.field) }
         guard problems.isEmpty || checkedLast.contains(field) else { throw DefinitionErrors(problems) }
         return changed

@@ -43,17 +43,23 @@ struct SettingCatalog {
         }
     }
 
-    /// Returns one finding for each category that has settings.
+    /// Returns one finding for each category that has settings, and one more if the VM has devices of its host.
     func findings(for root: SourceSetting) -> [ImportFinding] {
         var found: [(key: String, entry: Entry)] = []
         for child in root.children { collect(child, below: "", inherited: nil, into: &found) }
-        return Category.allCases.compactMap { category in
+        var findings: [ImportFinding] = Category.allCases.compactMap { category in
             let members = found.filter { $0.entry.category == category }
             guard !members.isEmpty else { return nil }
             let names = members.map { (category == .unsupported ? nil : $0.entry.name) ?? shortName($0.key.split(separator: "/")) }
             let list = Self.list(names, limit: category == .unsupported ? 200 : category == .replaced ? 30 : 8)
             return ImportFinding(category.outcome, "\(category.introduction): \(list).", settings: members.map(\.key).uniqued())
         }
+        let hostDevice = #/(?:^|/)(?:hostpci\d*|usb\d+|hostdev|pciPassthru\d+|usb\.autoConnect)\b/#.ignoresCase().wordBoundaryKind(.simple)
+        if found.contains(where: { $0.entry.category == .unsupported && $0.key.contains(hostDevice) }) {
+            let advice = "To pass a device through, map it with `apus device add`, and set pciDevices or usbDevices of the VM."
+            findings.append(ImportFinding(.dropped, "The PCI and USB devices of the source host are not assigned. \(advice)"))
+        }
+        return findings
     }
 
     private func collect(_ setting: SourceSetting, below parent: String, inherited: Entry?, into found: inout [(key: String, entry: Entry)])

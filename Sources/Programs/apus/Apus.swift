@@ -37,6 +37,7 @@ struct Apus: AsyncParsableCommand {
             ReplicaCommand.self,
             NetworkCommand.self,
             FirewallCommand.self,
+            DeviceCommand.self,
             ShareCommand.self,
             SiteCommand.self,
             ApplyCommand.self,

@@ -19,6 +19,7 @@ enum Completions {
     static let backupPlans = names { try await $0.call(Endpoints.backupPlans).map(\.plan.name.rawValue) }
     static let networks = names { try await $0.call(Endpoints.networks).map(\.network.name.rawValue) }
     static let ruleSets = names { try await $0.call(Endpoints.ruleSets).map(\.ruleSet.name.rawValue) }
+    static let deviceMappings = names { try await $0.call(Endpoints.deviceMappings).map(\.mapping.name.rawValue) }
     static let shares = names { try await $0.call(Endpoints.shares).map(\.share.name.rawValue) }
     static let images = names { try await $0.images().map(\.name.rawValue) }
     static let disks = names { try await $0.disks().map(\.id.rawValue) }

@@ -23,7 +23,7 @@ public struct ApplyPlan: Sendable {
     public enum PruneScope: Hashable, Sendable {
         /// The VMs with this tag.
         case tag(MachineTag)
-        /// All VMs, networks and backup plans, and all rule sets if the manifest describes any.
+        /// All VMs, networks and backup plans, and all rule sets or device mappings if the manifest describes any.
         case all
     }
 
@@ -31,6 +31,7 @@ public struct ApplyPlan: Sendable {
     public enum Action: Hashable, Sendable {
         case setNetwork(ClusterNetwork, from: ClusterNetwork?)
         case setRuleSet(FirewallRuleSet, from: FirewallRuleSet?)
+        case setDeviceMapping(DeviceMapping, from: DeviceMapping?)
         case stopVM(VMName, force: Bool)
         /// `immediate` contains the part of the change that needs no restart.
         case changeVM(VMDefinition, from: VMDefinition, immediate: VMDefinition)
@@ -44,6 +45,7 @@ public struct ApplyPlan: Sendable {
         case removeBackupPlan(BackupPlan)
         case removeNetwork(ClusterNetwork)
         case removeRuleSet(FirewallRuleSet)
+        case removeDeviceMapping(DeviceMapping)
     }
 
     /// An action and the document that causes it.

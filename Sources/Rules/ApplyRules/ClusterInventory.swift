@@ -13,6 +13,8 @@ public struct ClusterInventory: Sendable {
     public var networks: [ClusterNetwork] = []
     /// The firewall rule sets, in the order of evaluation.
     public var ruleSets: [FirewallRuleSet] = []
+    /// The device mappings, sorted by name.
+    public var deviceMappings: [DeviceMapping] = []
     /// The backup plans, sorted by name.
     public var backupPlans: [BackupPlan] = []
     /// All nodes, including those that did not respond.

@@ -1,6 +1,6 @@
 import ClusterModel
 
-/// The VMs, networks, rule sets and backup plans that a set of configuration files describes.
+/// The VMs, networks, rule sets, device mappings and backup plans that a set of configuration files describes.
 public struct Manifest: Sendable {
     /// The VMs, in the order of the files.
     public var vms: [DesiredVM] = []
@@ -8,6 +8,8 @@ public struct Manifest: Sendable {
     public var networks: [Desired<NetworkName, ClusterNetwork>] = []
     /// The firewall rule sets, in the order of the files.
     public var ruleSets: [Desired<RuleSetName, FirewallRuleSet>] = []
+    /// The device mappings, in the order of the files.
+    public var deviceMappings: [Desired<DeviceMappingName, DeviceMapping>] = []
     /// The backup plans. A plan whose document omits the time zone has an empty one.
     public var backupPlans: [Desired<BackupPlanName, BackupPlan>] = []
 
@@ -15,7 +17,7 @@ public struct Manifest: Sendable {
     public init() {}
 }
 
-/// A network, rule set or backup plan as a document describes it.
+/// A network, rule set, device mapping or backup plan as a document describes it.
 public struct Desired<Name: OperatorName, Value: Sendable>: Sendable {
     package var name: Name
     /// nil if the object must not exist.

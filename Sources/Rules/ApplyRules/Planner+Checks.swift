@@ -81,6 +81,7 @@ extension Planner {
         let (new, old, source) = (target.definition, target.status?.latestDefinition, target.source)
         if new.cpuModel != old?.cpuModel, new.cpuModel != ProcessorLevel.bestModel { checkCPU(of: new, old: old, source) }
         checkRuleSets(of: target)
+        checkDeviceMappings(of: target)
         for drive in new.cdroms ?? [] where old?.cdroms?.contains(drive) != true {
             if let image = drive.image { _ = size(of: image, source, "cdrom") }
         }

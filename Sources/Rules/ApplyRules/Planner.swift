@@ -10,6 +10,8 @@ struct Planner {
     var networks: [NetworkName: ClusterNetwork] = [:]
     /// The firewall rule sets that exist after the plan.
     var ruleSets: [RuleSetName: FirewallRuleSet] = [:]
+    /// The device mappings that exist before the deletions.
+    var deviceMappings: [DeviceMappingName: DeviceMapping] = [:]
     /// The VMs that exist after the plan.
     var definitions: [VMName: VMDefinition] = [:]
     /// The VM that has each MAC address at some time during the plan.
@@ -20,6 +22,7 @@ struct Planner {
         rejectDuplicates(manifest.vms.map { ("VM \($0.name)", $0.source) })
         rejectDuplicates(manifest.networks.map { ("Network \($0.name)", $0.source) })
         rejectDuplicates(manifest.ruleSets.map { ("Rule set \($0.name)", $0.source) })
+        rejectDuplicates(manifest.deviceMappings.map { ("Device mapping \($0.name)", $0.source) })
         rejectDuplicates(manifest.backupPlans.map { ("Backup plan \($0.name)", $0.source) })
         let targets = plan.problems.isEmpty ? matchVMs() : []
         guard plan.problems.isEmpty else { return plan }
@@ -28,6 +31,7 @@ struct Planner {
         let kept = targets.filter { $0.desired.state != .absent }
         planNetworks()
         planRuleSets()
+        planDeviceMappings()
         planDefinitions(kept, deleting: obsolete.map(\.status))
         let startOrder = planPolicies(kept)
         planBackups()
@@ -35,6 +39,7 @@ struct Planner {
         for vm in obsolete { planDeletion(of: vm.status, vm.source) }
         planRemovals()
         planRuleSetRemovals()
+        planDeviceMappingRemovals()
         reportRemoteVMs()
         return plan
     }

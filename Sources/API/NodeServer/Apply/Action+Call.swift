@@ -19,6 +19,7 @@ extension ApplyPlan.Action {
         switch self {
         case .setNetwork(_, let old): return Revision(of: old)
         case .setRuleSet(_, let old): return Revision(of: old)
+        case .setDeviceMapping(_, let old): return Revision(of: old)
         case .setPolicy(_, _, let old): return isUpdated(old.startAfter) ? nil : Revision(of: old)
         case .setBackupPlan(_, let old): return isUpdated(old?.machines) ? nil : Revision(of: old?.withoutS3Settings)
         default: return nil
@@ -33,6 +34,7 @@ extension ApplyPlan.Action {
         return switch self {
         case .setNetwork(let network, _): request(Endpoints.setNetwork, nil, network)
         case .setRuleSet(let ruleSet, _): request(Endpoints.setRuleSet, nil, ruleSet)
+        case .setDeviceMapping(let mapping, _): request(Endpoints.setDeviceMapping, nil, mapping)
         case .stopVM(let name, let force): request(Endpoints.stopMachine, name, .init(force: force))
         case .changeVM(let new, let old, _): request(Endpoints.changeMachine, old.name, .init(definition: new, basis: old))
         case .createVM(let new, let volume, let images, let template):
@@ -47,6 +49,7 @@ extension ApplyPlan.Action {
         case .deleteVM(let old): request(Endpoints.deleteMachine, old.name, NoContent())
         case .removeBackupPlan(let plan): request(Endpoints.removeBackupPlan, plan.name, NoContent())
         case .removeRuleSet(let ruleSet): request(Endpoints.removeRuleSet, ruleSet.name, NoContent())
+        case .removeDeviceMapping(let mapping): request(Endpoints.removeDeviceMapping, mapping.name, NoContent())
         case .removeNetwork(let network): request(Endpoints.removeNetwork, network.name, NoContent())
         }
     }

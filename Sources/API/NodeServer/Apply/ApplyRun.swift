@@ -29,6 +29,7 @@ struct ApplyRun: Sendable {
         report.notices += plan.notices
         if !plan.remoteVMs.isEmpty { report.remoteVMs = Dictionary(uniqueKeysWithValues: plan.remoteVMs.map { ($0.rawValue, $1) }) }
         if request.isPlan != true { await execute(plan.steps, &report.steps) }
+        if !report.steps.contains(where: { $0.outcome == .failed }) { report.notices += await passthroughNotes(for: plan.steps) }
         if !plan.pendingRestarts.isEmpty, !report.steps.contains(where: { $0.outcome == .failed }) {
             let names = abbreviatedList(plan.pendingRestarts.map(\.rawValue), showing: 20)
             report.notices.append("Some changes take effect at the next start of: \(names). To restart running VMs, use --restart.")
@@ -56,7 +57,8 @@ struct ApplyRun: Sendable {
         let manifest: Manifest
         do { manifest = try Manifest(files: request.files) { ids[$0] ?? UUID() } } catch { throw APIError(.invalid, error.description) }
         // Even a plan without steps would reveal the settings of these objects.
-        let sources = manifest.networks.map(\.source) + manifest.ruleSets.map(\.source) + manifest.backupPlans.map(\.source)
+        var sources = manifest.networks.map(\.source) + manifest.ruleSets.map(\.source) + manifest.backupPlans.map(\.source)
+        sources += manifest.deviceMappings.map(\.source)
         if scope.caller.sight != nil, let source = sources.first {
             throw APIError(.forbidden, source.describe(scope.caller.refusal(of: Endpoints.networks.description).message))
         }
@@ -121,6 +123,31 @@ struct ApplyRun: Sendable {
         }
         guard change != nothing, scope.caller.may(call: Endpoints.protectionImpact.description) else { return [] }
         return try await scope.node.call(Endpoints.protectionImpact, body: change).warnings.map { "Warning: \($0)" }
+    }
+
+    /// The consequences for each VM whose devices change.
+    private func passthroughNotes(for steps: [ApplyPlan.Step]) async -> [String] {
+        var notices: [String] = []
+        var changedMappings: Set<DeviceMappingName> = []
+        for step in steps {
+            let definition: VMDefinition
+            switch step.action {
+            case .setDeviceMapping(let mapping, _):
+                changedMappings.insert(mapping.name)
+                continue
+            case .createVM(let new, _, _, _) where new.hasHostDevices: definition = new
+            case .changeVM(let new, let old, _) where new.hasHostDevices && new.hostDevices != old.hostDevices: definition = new
+            default: continue
+            }
+            do {
+                let notes = try await scope.node.call(Endpoints.startOutlook, body: definition).notes ?? []
+                // The cluster knows only its current mappings. The first note applies to every VM with a device.
+                let isOutdated = request.isPlan == true && !changedMappings.isDisjoint(with: definition.hostDevices)
+                let later = "Its drain action and its failover nodes are shown after the mappings are applied."
+                notices.append((isOutdated ? Array(notes.prefix(1)) + [later] : notes).joined(separator: " "))
+            } catch { notices.append("Cannot determine the effects of the devices of \(definition.name). \(error)") }
+        }
+        return notices
     }
 
     /// Also true for a path inside an archive, such as `/srv/web.ova/disk1.vmdk`.

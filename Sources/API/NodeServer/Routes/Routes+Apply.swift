@@ -25,6 +25,7 @@ extension RequestScope {
         }
         inventory.networks = try await list(Endpoints.networks).map(\.network)
         inventory.ruleSets = try await list(Endpoints.ruleSets).map(\.ruleSet)
+        inventory.deviceMappings = try await list(Endpoints.deviceMappings).map(\.mapping)
         inventory.backupPlans = try await list(Endpoints.backupPlans).map(\.plan)
         return inventory
     }

@@ -56,6 +56,8 @@ struct UpdateCluster: RemoteCommand {
     @Option(help: ArgumentHelp("Upgrade to this Debian release, which must be the next one.", valueName: "codename")) var release: String?
     @Argument(help: ArgumentHelp("The nodes to update. (default: all nodes)", valueName: "node"), transform: NodeName.parse) var nodes:
         [NodeName] = []
+    @Flag(name: .customLong("restart-vms"), help: "Shut down the VMs that have host devices, and start them on other nodes.")
+    var restartsVMs = false
     @Flag(help: "Cancel the update. The node that is being updated stays paused.") var cancel = false
     @OptionGroup var connection: ConnectionOptions
 
@@ -64,8 +66,9 @@ struct UpdateCluster: RemoteCommand {
             let status = try await client.call(Endpoints.cancelUpdate)
             return try show(status) { "The update was canceled. No more hosts will be updated." }
         }
-        let first = try await client.call(
-            Endpoints.updateCluster, body: UpdateClusterRequest(packages: packages, release: release, nodes: nodes.isEmpty ? nil : nodes))
+        var request = UpdateClusterRequest(packages: packages, release: release, nodes: nodes.isEmpty ? nil : nodes)
+        request.restartsVMs = restartsVMs ? true : nil
+        let first = try await client.call(Endpoints.updateCluster, body: request)
         try await Reader.whilePresent { try await watch(first, asking: client) }
     }
 

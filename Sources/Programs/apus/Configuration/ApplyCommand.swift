@@ -5,7 +5,7 @@ import NodeClient
 
 struct ApplyCommand: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "apply", abstract: "Create and change VMs, networks, rule sets and backup plans to match files.",
+        commandName: "apply", abstract: "Create and change VMs, networks, rule sets, device mappings and backup plans to match files.",
         discussion: """
             Apus checks all files before it changes anything. It deletes and restarts nothing unless you request it, and a second run \
             changes nothing. `apus export` writes the files for an existing cluster. A file contains one or more YAML documents:
@@ -37,7 +37,7 @@ struct ApplyCommand: RemoteCommand {
     @Flag(help: "Restart running VMs whose changes take effect only at the next start.") var restart = false
     @Flag(help: "Delete objects that the files do not describe. Requires --tag or --all.") var prune = false
     @Option(help: "Prune only the VMs with this tag.", transform: MachineTag.parse) var tag: MachineTag?
-    @Flag(help: "Prune all VMs, networks and backup plans, and all rule sets if the files describe any.") var all = false
+    @Flag(help: "Prune all VMs, networks and backup plans, and all rule sets or device mappings if the files describe any.") var all = false
     @Flag(help: "Allow steps that detach disks, prune running VMs or make existing backups expire.") var force = false
     @Flag(help: "Do not ask for confirmation before deleting.") var yes = false
     @OptionGroup var connection: ConnectionOptions

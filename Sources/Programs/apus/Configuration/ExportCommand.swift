@@ -6,7 +6,7 @@ import NodeClient
 
 struct ExportCommand: RemoteCommand {
     static let configuration = CommandConfiguration(
-        commandName: "export", abstract: "Write the VMs, networks, rule sets and backup plans as files for `apus apply`.",
+        commandName: "export", abstract: "Write the VMs, networks, rule sets, device mappings and backup plans as files for `apus apply`.",
         discussion: """
             The files contain no disk data, repository credentials, cloud-init password hashes or cloud-init user data. They do not \
             specify whether or where a VM runs.

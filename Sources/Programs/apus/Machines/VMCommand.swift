@@ -104,7 +104,10 @@ struct VMCommand: AsyncParsableCommand {
             let hasCheck = status.state == .running && status.policy?.readiness != nil && !connection.json
             let readiness = hasCheck ? try await client.call(Endpoints.readiness, name) : nil
             let protection = connection.json ? [] : await protectionRows(from: client)
-            try show(status) { Self.text(status, readiness: readiness, protection: protection) }
+            let definition = status.planned ?? status.machine.definition
+            let needsNotes = definition.hasHostDevices && !connection.json
+            let notes = needsNotes ? try await client.call(Endpoints.startOutlook, body: definition).notes : nil
+            try show(status) { Self.text(status, readiness: readiness, protection: protection, notes: notes ?? []) }
         }
 
         private func protectionRows(from client: NodeClient) async -> [(String, String?)] {
@@ -117,7 +120,9 @@ struct VMCommand: AsyncParsableCommand {
             }
         }
 
-        static func text(_ status: VMStatus, readiness: ReadinessStatus? = nil, protection: [(String, String?)] = []) -> String {
+        static func text(
+            _ status: VMStatus, readiness: ReadinessStatus? = nil, protection: [(String, String?)] = [], notes: [String] = []
+        ) -> String {
             let definition = status.machine.definition
             var pairs: [(String, String?)] = [
                 ("Name", definition.name.rawValue),
@@ -186,6 +191,7 @@ struct VMCommand: AsyncParsableCommand {
                     ))
                 pairs.append(("  Limit", interface.limitText))
             }
+            pairs += DeviceText.rows(of: status, notes: notes)
             if let guest = status.guest { pairs += GuestText.rows(guest, now: Date()) }
             for line in status.pendingRequestLines { pairs.append(("Waiting for the guest", line)) }
             for difference in status.planned?.differences(from: definition) ?? [] { pairs.append(("At the next start", difference)) }

@@ -12,6 +12,9 @@ struct PauseNode: RemoteCommand {
             cannot migrate, it keeps running and the command fails with the reason. \
             If no other node can run a VM, Apus reports the reason and migrates the VM as soon as capacity is available.
 
+            A VM with a PCI or USB device of the host cannot migrate. Apus rejects the drain unless the VM has drain=stop or you use \
+            --restart-vms. Without a free device on another node, the VM stays off until you resume the node.
+
             Ctrl-C stops only the progress display. To stop the drain, run `apus node resume`.
 
             A paused node stays paused after a reboot, unless you use --until-up. With --until-up, VMs that cannot be migrated are shut \
@@ -25,11 +28,18 @@ struct PauseNode: RemoteCommand {
     var node: NodeName?
     @Flag(help: "Migrate the node's VMs to other nodes.") var drain = false
     @Flag(help: "Resume the node automatically the next time it comes up.") var untilUp = false
+    @Flag(name: .customLong("restart-vms"), help: "Shut down the VMs that have host devices, and start them on other nodes.")
+    var restartsVMs = false
     @OptionGroup var connection: ConnectionOptions
+
+    func validate() throws {
+        if restartsVMs, !drain { throw ValidationError("--restart-vms requires --drain.") }
+    }
 
     func run(asking client: NodeClient) async throws {
         let node = if let node { node } else { try await client.membership().node }
-        let request = PauseNodeRequest(drain: drain, untilUp: untilUp ? true : nil)
+        var request = PauseNodeRequest(drain: drain, untilUp: untilUp ? true : nil)
+        request.restartsVMs = restartsVMs ? true : nil
         try await follow(try await client.call(Endpoints.pauseNode, node, body: request), asking: client)
     }
 }

@@ -18,8 +18,12 @@ extension NodeClient {
     }
 
     /// Warns if no node could start the VM. The command proceeds without the warning if the check fails, as it does on an older node.
-    func warnIfUnableToStart(_ definition: VMDefinition) async {
-        Console.warn((try? await call(Endpoints.startOutlook, body: definition))?.warning.map { [$0] })
+    ///
+    /// - Parameter showsNotes: Whether to show the effects of the VM's host devices too.
+    func warnIfUnableToStart(_ definition: VMDefinition, showsNotes: Bool = true) async {
+        let outlook = try? await call(Endpoints.startOutlook, body: definition)
+        Console.warn(outlook?.warning.map { [$0] })
+        for note in outlook?.notes ?? [] where showsNotes { Console.progress("Note: \(note)\n") }
     }
 
     /// Names the firewall rule sets that new tags attach or detach. An older node has none.
@@ -35,7 +39,7 @@ extension NodeClient {
 
     /// Warns if no node could start the changed VM, and shows the backup plans that it would leave with its new tags.
     func warn(aboutChanging old: VMDefinition, to new: VMDefinition) async {
-        if old != new { await warnIfUnableToStart(new) }
+        if old != new { await warnIfUnableToStart(new, showsNotes: old.hostDevices != new.hostDevices) }
         if old.tags != new.tags { await warnAboutRuleSets(changing: old, to: new) }
         guard !Set(old.tags ?? []).isSubset(of: new.tags ?? []) else { return }
         await warn(about: ProtectionImpactRequest(tags: [old.name.rawValue: new.tags ?? []]))
