@@ -5,6 +5,7 @@ import { addImage } from '../actions/images.js'
 import { importVMs } from '../actions/imports.js'
 import { machineActions } from '../actions/machines.js'
 import { createNetwork } from '../actions/networks.js'
+import { createDeviceMapping } from '../actions/passthrough.js'
 import { nodeActions } from '../actions/nodes.js'
 import { addShare } from '../actions/shares.js'
 import { h, useEffect, useId, useMemo, useState } from '../parts/element.js'
@@ -92,6 +93,7 @@ const pages = [
   { label: 'Images', icon: 'image', to: pageOf('images') },
   { label: 'Networks', icon: 'network', to: pageOf('networks') },
   { label: 'Firewall', icon: 'firewall', to: pageOf('firewall') },
+  { label: 'Device mappings (PCI and USB passthrough)', icon: 'device', to: pageOf('devices') },
   { label: 'Validation reports', icon: 'report', to: pageOf('reports') },
   { label: 'Tasks', icon: 'tasks', to: pageOf('tasks'), isForSome: true },
   { label: 'Events', icon: 'events', to: pageOf('events'), isForSome: true },
@@ -114,7 +116,7 @@ const pages = [
  */
 const globalActions = (cluster, session) => [
   ...clusterActions(cluster, session).flat().filter(action => action.to),
-  importVMs(cluster, session), addImage(session), createNetwork(session), createRuleSet(session), addShare(session),
+  importVMs(cluster, session), addImage(session), createNetwork(session), createRuleSet(session), createDeviceMapping(session), addShare(session),
   ...generalBackupActions(session).filter(({ label }) => label.endsWith('…')),
   { label: 'Add user…', to: pageOf('add-user'), reason: refusal(session, 'administrator') },
 ]

@@ -57,6 +57,7 @@ export function Tree() {
     leaf(pageOf('images'), 'image', 'Images'),
     leaf(pageOf('networks'), 'network', 'Networks'),
     leaf(pageOf('firewall'), 'firewall', 'Firewall'),
+    leaf(pageOf('devices'), 'device', 'Device mappings'),
     leaf(pageOf('reports'), 'report', 'Validation reports'),
     leaf(pageOf('tasks'), 'tasks', 'Tasks'),
     leaf(pageOf('events'), 'events', 'Events'),
@@ -71,7 +72,7 @@ export function Tree() {
 const count = value => h('span.count', typeof value === 'number' ? grouped(value) : value)
 
 /** These stand for what lies below them, too: a machine, the fence device of a node, a report. */
-const roofs = /^#\/(machines|nodes\/[^/]+|firewall|reports|receivers|users)$/
+const roofs = /^#\/(machines|nodes\/[^/]+|firewall|devices|reports|receivers|users)$/
 
 /** @param {string} to @param {string} here */
 const isCurrent = (to, here) => to === here || roofs.test(to) && here.startsWith(`${to}/`)

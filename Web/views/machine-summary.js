@@ -5,6 +5,7 @@ import { linked } from '../parts/message.js'
 import { Spark } from '../parts/spark.js'
 import { eventsAbout, pageOf } from '../state/address.js'
 import { hadName, isOn, machineLoads, nameOf } from '../state/machines.js'
+import { hostDevicesOf } from '../state/passthrough.js'
 import { protectionOf } from '../state/protection.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { hasOneNode } from '../state/setup.js'
@@ -17,6 +18,7 @@ import { roleText } from '../words/replication.js'
 import { DynamicMemory } from './dynamic-memory.js'
 import { Guest } from './guest.js'
 import { System } from './machine-hardware.js'
+import { HostDevices } from './passthrough.js'
 import { ProtectionTable } from './protection.js'
 import { ReadinessResult } from './readiness.js'
 import { KeptPoints } from './replication.js'
@@ -44,6 +46,7 @@ export function MachineSummary({ machine }) {
         h('h2.subhead', 'Availability', mayEdit && h('a', { href: pageOf('machines', name, 'policy') }, 'High availability')),
         h(Availability, { machine, canMove: !hasOneNode(cluster) })),
       h(DynamicMemory, { machine }),
+      hostDevicesOf(machine.machine.definition).length > 0 && h(HostDevices, { machine }),
       isOn(machine) && h(Guest, { guest: machine.guest })),
     machine.machine.hasJournal && machine.replication?.role !== 'replica' && h(KeptPoints, { name }),
     h(RecentEvents, { machine }))

@@ -22,6 +22,7 @@ import { Drain } from '../wizards/drain.js'
 import { EditCloudInit } from '../wizards/edit-cloud-init.js'
 import { Fencing } from '../wizards/fencing.js'
 import { RuleSetEditor, VMFirewallEditor } from '../wizards/firewall.js'
+import { DeviceMappingEditor } from '../wizards/passthrough.js'
 import { ImportVMs } from '../wizards/import.js'
 import { JoinCluster } from '../wizards/join-cluster.js'
 import { Move } from '../wizards/move.js'
@@ -66,6 +67,7 @@ import { NoCluster } from './no-cluster.js'
 import { Node } from './node.js'
 import { Nodes } from './nodes.js'
 import { Overview } from './overview.js'
+import { DeviceMappings } from './passthrough.js'
 import { Receivers } from './receivers.js'
 import { Replication } from './replication.js'
 import { Report } from './report.js'
@@ -125,6 +127,8 @@ const guarded = {
   'networks/edit': ['administrator', 'edit networks'],
   'create-rule-set': ['administrator', 'create rule sets'],
   'firewall/edit': ['administrator', 'edit rule sets'],
+  'create-device-mapping': ['administrator', 'create device mappings'],
+  'devices/edit': ['administrator', 'edit device mappings'],
   balancing: ['administrator', 'configure automatic balancing'],
   'site-token': ['administrator', 'create pairing tokens'],
   'add-site': ['administrator', 'pair sites'],
@@ -220,6 +224,8 @@ export function pageAt([place = '', name, part], query) {
     case 'create-network': return h(NetworkEditor, { key })
     case 'firewall': return part === 'edit' ? h(RuleSetEditor, { key, name }) : h(Firewall, { name })
     case 'create-rule-set': return h(RuleSetEditor, { key })
+    case 'devices': return part === 'edit' ? h(DeviceMappingEditor, { key, name }) : h(DeviceMappings, { name })
+    case 'create-device-mapping': return h(DeviceMappingEditor, { key })
     case 'events': return h(Events)
     case 'receivers': return name ? h(ChangeReceiver, { key, name }) : h(Receivers)
     case 'directory': return h(Directory)

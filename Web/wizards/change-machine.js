@@ -14,10 +14,11 @@ import { pause } from '../state/pause.js'
 import { useImpactWarnings } from '../state/protection-impact.js'
 import { securityOf } from '../state/secure-boot.js'
 import { settingFields, withSettings } from '../state/settings.js'
-import { useStartWarnings } from '../state/start-warning.js'
+import { useStartOutlook } from '../state/start-warning.js'
 import { until, useCluster } from '../state/store.js'
 import { tagProblem, tagsOf, typedTags } from '../state/tags.js'
 import { Missing } from '../views/missing.js'
+import { PassthroughNotes } from '../views/passthrough.js'
 import { differences } from '../words/machine-fields.js'
 import { nextName } from '../words/names.js'
 import { BootOrder } from './boot-order.js'
@@ -116,7 +117,7 @@ function Fields({ machine, known, basis, table, isLoading, form, set }) {
   const tags = typedTags(form.tags)
   const losesTag = !tagProblem(form.tags) && tagsOf(machine).some(tag => !tags.includes(tag))
   const warnings = useImpactWarnings(losesTag ? { tags: { [name]: tags } } : undefined)
-  const startWarnings = useStartWarnings(changed(form, basis, table), basis.id)
+  const { warnings: startWarnings, notes } = useStartOutlook(changed(form, basis, table), basis.id)
   if (machine.machine.definition.isTemplate) return together(
     h('p', `${name} is a template. To change its hardware, convert it to a VM.`),
     h('div.fields', h(TextField, { label: 'Name', hint: problem, value: form.name, set: name => set({ name }) })),
@@ -131,6 +132,7 @@ function Fields({ machine, known, basis, table, isLoading, form, set }) {
   const unedited = changed({ ...form, settings: {} }, basis)
   const fields = settingFields(table, unedited)
   const memoryFields = fields.filter(({ key }) => ['minMemory', 'memoryPriority'].includes(key))
+  const deviceFields = fields.filter(({ key }) => ['pciDevices', 'usbDevices', 'usb'].includes(key))
   /** @param {string} key @param {string} text */
   const setSetting = (key, text) => {
     const settings = { ...form.settings, [key]: text }
@@ -162,6 +164,11 @@ function Fields({ machine, known, basis, table, isLoading, form, set }) {
       rows: form.interfaces, set: (/** @type {Adapter[]} */ interfaces) => set({ interfaces }), cells: adapterCells(bridges),
       most: 8, word: 'Add network adapter', another: newAdapter(nextName('net', form.interfaces), bridges[0], form.interfaces[0]?.model),
     }),
+    deviceFields.length > 0 && together(
+      h(Part, { title: 'Host devices' }),
+      h('p.small.quiet', 'Only administrators can assign ', h('a', { href: pageOf('devices') }, 'device mappings'), '.'),
+      h(SettingFields, { fields: deviceFields, form: form.settings, isRunning: isOn(machine), set: setSetting }),
+      h(PassthroughNotes, { notes })),
     form.disks.length + form.interfaces.length > 0 && h(Part, { title: 'Limits', time: times.restarts }),
     h('div.fields',
       form.disks.flatMap(({ name }, index) =>
@@ -171,7 +178,7 @@ function Fields({ machine, known, basis, table, isLoading, form, set }) {
     h(BootOrder, { boot: form.boot, devices: bootDevices(form), set: boot => set({ boot }) }),
     h(Part, { title: 'System' }),
     !table && h('p.quiet', isLoading ? 'Loading the settings…' : 'These settings are not available.'),
-    h(SettingFields, { fields: fields.filter(field => !memoryFields.includes(field)), form: form.settings, isRunning: isOn(machine), set: setSetting }),
+    h(SettingFields, { fields: fields.filter(field => ![...memoryFields, ...deviceFields].includes(field)), form: form.settings, isRunning: isOn(machine), set: setSetting }),
     h(Part, { title: 'Options' }),
     h(CheckField, { label: 'Enable display (VNC)', hint: times.hardware, isOn: form.vnc, set: vnc => set({ vnc }) }),
     h(CheckField, { label: 'Restart after a crash', hint: times.restarts, isOn: form.restarts, set: restarts => set({ restarts }) }),

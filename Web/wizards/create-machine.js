@@ -14,7 +14,7 @@ import { definitionOf, diskNameProblem, hardwareOf, roomProblem } from '../state
 import { isTemplate, nameOf, sortedMachines } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { securityOf } from '../state/secure-boot.js'
-import { useStartWarnings } from '../state/start-warning.js'
+import { useStartOutlook } from '../state/start-warning.js'
 import { useCluster } from '../state/store.js'
 import { tagProblem } from '../state/tags.js'
 import { uploadImage } from '../state/upload.js'
@@ -51,7 +51,7 @@ export function CreateMachine() {
   const wish = withDefaults(edits, { name: defaultName, hasDrivers, hasNetwork: hardware.bridges.length > 0, freeMiB: hardware.freeMiB })
   const set = (/** @type {Partial<MachineWish>} */ part) => setEdits(withEntry(edits, wish, part))
   const definition = definitionOf(wish, hardware)
-  const warnings = useStartWarnings(definition)
+  const { warnings } = useStartOutlook(definition)
   const note = driverNote(wish, hasDrivers)
   const templates = sortedMachines(cluster).filter(isTemplate).map(nameOf)
   const invalidName = nameProblem(wish.name, cluster)

@@ -9,7 +9,7 @@ import { deploymentForm, maximumVMs, requestOf, rowsOf } from '../state/deployme
 import { diskNameProblem, hardwareOf } from '../state/machine-wish.js'
 import { isTemplate } from '../state/machines.js'
 import { order } from '../state/orders.js'
-import { useStartWarnings } from '../state/start-warning.js'
+import { useStartOutlook } from '../state/start-warning.js'
 import { useCluster } from '../state/store.js'
 import { tagProblem } from '../state/tags.js'
 import { Missing } from '../views/missing.js'
@@ -55,7 +55,7 @@ function DeployWizard({ template }) {
       : nameProblem(row.name, cluster) ?? diskNameProblem(row.name, template.disks) ?? addressProblem(row.address) ?? keyProblem(row.key)
     return problem ? `${row.name || `VM ${index + 1}`}: ${problem}` : []
   })
-  const warnings = useStartWarnings({ ...template, isTemplate: undefined, interfaces: [], memoryMiB: Math.round(form.memory * 1024) })
+  const { warnings } = useStartOutlook({ ...template, isTemplate: undefined, interfaces: [], pciDevices: undefined, usbDevices: undefined, memoryMiB: Math.round(form.memory * 1024) })
   const deploy = async () => {
     setRefusal('')
     const cloudInit = await withPasswordHash(form.cloudInit, template, setRefusal)

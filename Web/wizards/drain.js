@@ -1,9 +1,11 @@
-import { h, together } from '../parts/element.js'
+import { h, together, useState } from '../parts/element.js'
+import { CheckField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { isOn, machinesByOwner, memoryOf, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
+import { needsRestartToDrain } from '../state/passthrough.js'
 import { useCluster } from '../state/store.js'
 import { counted, listed, mebibytes } from '../words/numbers.js'
 import { drainLabel } from '../words/policy.js'
@@ -17,19 +19,30 @@ export function Drain({ name }) {
   const cluster = useCluster()
   const machines = (machinesByOwner(cluster).get(name) ?? []).filter(isOn)
   const others = [...cluster.nodes.values()].filter(node => node.name !== name && node.state === 'up' && node.facts)
+  const [restarts, setRestarts] = useState(false)
+  const restarted = machines.filter(needsRestartToDrain).map(nameOf)
   const drain = async () => {
-    if (await order(`Draining ${name}`, 'POST', route('nodes', name, 'pause'), { drain: true })) go(pageOf('nodes', name))
+    if (await order(`Draining ${name}`, 'POST', route('nodes', name, 'pause'), { drain: true, restartsVMs: restarts || undefined })) go(pageOf('nodes', name))
   }
   return h(Wizard, {
     title: `Drain ${name}`, cancel: pageOf('nodes', name),
-    steps: [{ title: 'Confirmation', word: `Drain ${name}`, next: drain, show: () => h(Forecast, { name, machines, others }) }],
+    steps: [{
+      title: 'Confirmation', word: `Drain ${name}`, next: drain, isReady: restarts || restarted.length === 0,
+      show: () => together(
+        h(Forecast, { name, machines, others }),
+        restarted.length > 0 && h(CheckField, {
+          label: `Shut down and restart ${listed(restarted)}`, isOn: restarts, set: setRestarts,
+          hint: `A VM with host devices cannot migrate. Without a free device on another node, it stays off until you resume ${name}.`,
+        }),
+        h(ShellLine, { command: `apus node pause ${name} --drain${restarts ? ' --restart-vms' : ''}` })),
+    }],
   })
 }
 
 /** @param {{ name: string, machines: VMStatus[], others: NodeStatus[] }} props */
 function Forecast({ name, machines, others }) {
   const free = others.reduce((sum, node) => sum + capacityOf(node), 0)
-  const stuck = machines.filter(machine => reasonToStay(machine, others)).map(nameOf)
+  const stuck = machines.filter(machine => !needsRestartToDrain(machine) && reasonToStay(machine, others)).map(nameOf)
   return together(
     h('p', machines.length
       ? `${counted(machines.length, 'VM')} with ${mebibytes(memoryOf(machines))} will be drained from ${name}. The other nodes have ${mebibytes(free)} free. `
@@ -41,8 +54,7 @@ function Forecast({ name, machines, others }) {
       h('tbody', machines.map(machine => h('tr', { key: nameOf(machine) },
         h('th', { scope: 'row' }, nameOf(machine)),
         h('td.number', mebibytes(memoryOf([machine]))),
-        h('td', reasonToStay(machine, others) ?? drainLabel(machine.policy)))))),
-    h(ShellLine, { command: `apus node pause ${name} --drain` }))
+        h('td', needsRestartToDrain(machine) ? 'Shut down and restart' : reasonToStay(machine, others) ?? drainLabel(machine.policy)))))))
 }
 
 /** @param {VMStatus} machine @param {NodeStatus[]} others */

@@ -2,24 +2,30 @@ import { h, together, useState } from '../parts/element.js'
 import { CheckField, TextField } from '../parts/fields.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
+import { isOn, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
+import { needsRestartToDrain } from '../state/passthrough.js'
 import { useCluster } from '../state/store.js'
+import { listed } from '../words/numbers.js'
 import { quoted } from '../words/shell.js'
 import { Problem, ShellLine, Wizard } from './wizard.js'
 
 /** Gives hosts new packages. */
 export function UpdateHosts() {
-  const names = [...useCluster().nodes.keys()]
+  const cluster = useCluster()
+  const names = [...cluster.nodes.keys()]
   const [leftOut, setLeftOut] = useState(/** @type {string[]} */ ([]))
   const chosen = names.filter(name => !leftOut.includes(name))
   const some = chosen.length < names.length ? chosen : undefined
   const [packages, setPackages] = useState('')
   const [release, setRelease] = useState('')
   const [refusal, setRefusal] = useState('')
+  const [restarts, setRestarts] = useState(false)
+  const restarted = [...cluster.machines.values()].filter(vm => isOn(vm) && needsRestartToDrain(vm)).map(nameOf)
   const isPath = packages === '' || packages.startsWith('/')
   const update = async () => {
     setRefusal('')
-    const wanted = { packages: packages || undefined, release: release || undefined, nodes: some }
+    const wanted = { packages: packages || undefined, release: release || undefined, nodes: some, restartsVMs: restarts || undefined }
     const begun = await order('Updating hosts', 'POST', route('cluster', 'update'), wanted, { refused: setRefusal })
     if (begun) go(pageOf('maintenance'))
   }
@@ -33,6 +39,9 @@ export function UpdateHosts() {
         key: name, label: name, isOn: chosen.includes(name),
         set: isOn => setLeftOut(names.filter(other => other === name ? !isOn : leftOut.includes(other))),
       })),
+      restarted.length > 0 && h(CheckField, {
+        label: `Shut down and restart ${listed(restarted)}`, hint: 'A VM with host devices cannot migrate.', isOn: restarts, set: setRestarts,
+      }),
       h('div.fields', h(TextField, {
         label: 'Package directory', hint: isPath ? 'Must exist on every host. Leave empty to use the package sources of the hosts.' : 'Enter an absolute path.',
         value: packages, set: setPackages, attributes: { placeholder: '/srv/apus', 'aria-invalid': !isPath },
@@ -41,8 +50,8 @@ export function UpdateHosts() {
         value: release, set: setRelease, attributes: { placeholder: 'trixie' },
       })),
       h(ShellLine, {
-        command: ['apus cluster update', packages && `--packages ${quoted(packages)}`, release && `--release ${quoted(release)}`, ...some ?? []]
-          .filter(word => word).join(' '),
+        command: ['apus cluster update', packages && `--packages ${quoted(packages)}`, release && `--release ${quoted(release)}`,
+          restarts && '--restart-vms', ...some ?? []].filter(word => word).join(' '),
       }),
       h(Problem, { text: refusal })),
   }] })

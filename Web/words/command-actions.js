@@ -72,6 +72,9 @@ export const commandActions = [
   ['firewall add', 'Create rule set…', 'create-rule-set'],
   ['firewall set *', 'Edit rule set…', 'firewall/*/edit'],
   ['firewall (?:list|show|remove)', 'Firewall', 'firewall', 'view'],
+  ['device (?:add|scan)', 'Create device mapping…', 'create-device-mapping'],
+  ['device set *', 'Edit device mapping…', 'devices/*/edit'],
+  ['device (?:list|show|remove)', 'Device mappings', 'devices', 'view'],
 
   ['vm list --deleted', 'Deleted VMs', 'deleted-machines', 'view'],
   ['(?:vm list|migration list)', 'VMs', 'machines', 'view'],

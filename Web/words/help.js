@@ -70,6 +70,9 @@ export const helpSections = {
   firewall: 'firewall.md',
   'firewall/edit': 'firewall.md#rule-syntax',
   'create-rule-set': 'firewall.md#rule-sets',
+  devices: 'passthrough.md',
+  'devices/edit': 'passthrough.md#map-devices',
+  'create-device-mapping': 'passthrough.md#map-devices',
 
   backups: 'backups.md',
   'backups/edit': 'backups.md#change-a-plan',

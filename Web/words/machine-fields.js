@@ -75,6 +75,8 @@ const fieldsOf = definition => new Map([
     pair(`Adapter ${adapter.name}`, `${placeOf(adapter)}, ${adapter.mac}${modelSuffix(adapter)}, allowed sources: ${sendersOf(adapter)}`)),
   ...(definition.cdroms ?? []).map(({ image }, index) => pair(driveName(index), image ?? 'Empty')),
   ['Boot order', listed(definition.boot ?? [], 'then') || 'Disk order'],
+  ['PCI devices', definition.pciDevices?.join() ?? 'None'],
+  ['USB devices', definition.usbDevices?.join() ?? 'None'],
   ['Secure Boot keys', securityOf(definition).secureBoot ? definition.secureBootKeys ?? '2011' : 'None'],
   ['Display', definition.vnc ? 'Yes' : 'No'],
   ['On crash', afterCrash(definition)],

@@ -103,6 +103,8 @@ function Suspend-ApusNode {
         [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [object[]] $Name,
         # Also moves all VMs off the node, and waits until it is empty.
         [switch] $Drain,
+        # Shuts down the VMs that have host devices, and starts them on other nodes. They cannot migrate.
+        [switch] $RestartVM,
         # Returns the node.
         [switch] $PassThru,
         # The connection to use instead of the default one.
@@ -110,7 +112,7 @@ function Suspend-ApusNode {
     )
     process {
         Invoke-ForEach $PSCmdlet Node $Name 'Pause node' {
-            $clusterChange = Invoke-Route 'POST /v1/nodes/{name}/pause' $item.Name -Body @{ drain = $Drain }
+            $clusterChange = Invoke-Route 'POST /v1/nodes/{name}/pause' $item.Name -Body @{ drain = $Drain; restartsVMs = $RestartVM }
             Wait-Change $clusterChange
             if ($PassThru) { Find-Object Node $item }
         }

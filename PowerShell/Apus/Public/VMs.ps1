@@ -166,6 +166,10 @@ function Set-ApusVM {
         [long] $MemoryMinimumBytes,
         # Which VMs with dynamic memory keep their memory when a node lacks it.
         [ValidateSet('High', 'Normal', 'Low')] [string] $MemoryPriority,
+        # The device mappings for PCI passthrough. Repeat a name for another device. Use @() to remove all.
+        [string[]] $PciDevice,
+        # The device mappings for USB passthrough. Use @() to remove all.
+        [string[]] $UsbDevice,
         # The number of vCPUs.
         [int] $ProcessorCount,
         # The description.
@@ -196,6 +200,8 @@ function Set-ApusVM {
                     vcpus = Get-Argument ProcessorCount; description = Get-Argument Notes; isTemplate = Get-Argument IsTemplate
                     minMemoryMiB = if ((Get-Argument MemoryMinimumBytes) -eq 0) { '' } else { ConvertTo-MiB (Get-Argument MemoryMinimumBytes) }
                     memoryPriority = if ($MemoryPriority -eq 'Normal') { '' } else { ConvertTo-Name $MemoryPriority }
+                    pciDevices = if ($PciDevice) { ConvertTo-NameList $PciDevice } elseif ($null -ne $PciDevice) { '' } else { $null }
+                    usbDevices = if ($UsbDevice) { ConvertTo-NameList $UsbDevice } elseif ($null -ne $UsbDevice) { '' } else { $null }
                 }
             } {
                 param($machinePolicy)
