@@ -7,7 +7,7 @@ import NodeClient
 import NodeContext
 import Processes
 
-/// Lists the network interfaces and disks of the hosts.
+/// Lists the network interfaces, disks, and PCI and USB devices of the hosts.
 package struct DeviceService: NodeComponent {
     package let environment: NodeEnvironment
 
@@ -37,6 +37,9 @@ package struct DeviceService: NodeComponent {
         var problems: [String] = []
         do { devices.interfaces = try await IPRoute.interfaces().compactMap(Self.describe) } catch { problems.append(error.message) }
         do { devices.disks = try await disks() } catch { problems.append(translate(error, while: "Listing the disks").message) }
+        do { devices.passthrough = try await hostDevices() } catch {
+            problems.append(translate(error, while: "Listing the PCI and USB devices").message)
+        }
         devices.problem = problems.isEmpty ? nil : problems.joined(separator: " ")
         return devices
     }
@@ -57,6 +60,14 @@ package struct DeviceService: NodeComponent {
             result.megabitsPerSecond = speed
         }
         return result
+    }
+
+    private func hostDevices() async throws -> [HostDevice] {
+        let scanner = DeviceScanner(root: DeviceScanner.hostRoot, configuration: DeviceConfiguration(await registry.state, on: node))
+        guard let findings = try await runBlocking(within: .seconds(5), { try scanner.scan() }) else {
+            throw error(.timeout, "Cannot list the PCI and USB devices of \(node): a device does not respond.")
+        }
+        return DeviceCheck.annotating(findings.map(\.device), on: node)
     }
 
     private func disks() async throws -> [NodeDisk] {

@@ -24,6 +24,12 @@ package struct HostMemory {
     /// Kept for the host itself: the kernel's caches, the services, a backup.
     private static func reserve(of total: Int) -> Int { min(max(total / 32, 256), 4_096) }
 
+    /// The memory that a VM can lock now, in MiB. Overcommit does not increase it.
+    package static func pinnableMiB() throws -> Int {
+        let host = try HostFacts.memoryMiB()
+        return max(host.available - reserve(of: host.total), 0)
+    }
+
     /// Reads the memory of the host.
     ///
     /// - Parameters:

@@ -1,4 +1,5 @@
 import CloudInitSeed
+import ClusterAPI
 import ClusterModel
 import ClusterRules
 import Foundation
@@ -60,11 +61,15 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
     private let host: HostCapabilities
     private let openDisks: OpenDisks
     private let networks: HostNetworks
+    private let devices: HostDevices
     private let filters = SenderFilters()
     package let firewalls: VMFirewalls
     private let scopes = MachineScopes()
 
-    package init(environment: NodeEnvironment, host: HostCapabilities, networks: HostNetworks, openDisks: @escaping OpenDisks) {
+    package init(
+        environment: NodeEnvironment, host: HostCapabilities, networks: HostNetworks, devices: HostDevices, openDisks: @escaping OpenDisks
+    ) {
+        self.devices = devices
         self.environment = environment
         self.host = host
         self.openDisks = openDisks
@@ -96,6 +101,7 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
             let memory = try sharedMemory(for: launch, user)
             settings.hasSharedMemory = memory != nil
             settings.origins = try await origins(user)
+            try addHostDevices(of: launch, for: user, to: &settings)
             var commandLine = try QEMUCommandLine(definition, layout: launch.layout, on: settings)
             try await commandLine.lendKernel(of: host.machineUser, to: user, in: folder)
             let process = try await MachineProcess.start(commandLine, folder: folder, user: user, relay: launch.relay, memory: memory)
@@ -105,6 +111,24 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
             await filters
             if launch.predecessor == nil { await removeAdapters(of: machine) }
             throw error
+        }
+    }
+
+    /// Gives QEMU the devices that the VM has claimed. A guest that continues from a memory image gets its USB devices by hot-plug.
+    private func addHostDevices(of launch: Launch, for user: MachineUser, to settings: inout MachineHostSettings) throws {
+        let assignments = devices.assignments
+        for device in assignments.devices(of: launch.machine.definition.id) where device.kind == .pci || !launch.loadsMemory {
+            guard let check = assignments.check(of: device), check.fault == nil, let file = check.files.first else {
+                let fault = assignments.check(of: device)?.fault
+                throw error(.refused, fault.map { "\(node) \($0.problem). \($0.remedy)" } ?? "\(node) has not checked \(device.address).")
+            }
+            try devices.grant(check.files, to: user.userID)
+            if device.kind == .usb {
+                settings.usbDevices.append(USBHostDevice(file: file, port: USBHostDevice.ports.lowerBound + settings.usbDevices.count))
+            } else {
+                let size = check.functions.reduce(0) { $0 + $1.memoryBytes }
+                settings.pciDevices.append(PCIHostDevice(functions: check.functions.map(\.device.address), memoryBytes: size))
+            }
         }
     }
 

@@ -9,6 +9,7 @@ import NodeClient
 import NodeContext
 import NodeHost
 import NodeStorage
+import QEMU
 import Synchronization
 import VMDefinitions
 import VMMigration
@@ -32,13 +33,15 @@ package struct MachineService: MachinePart, OwnerRouting {
         networks: HostNetworks, secondSite: any SecondSite
     ) throws {
         let (configuration, logger) = (environment.configuration, environment.logger)
-        let launcher = QEMULauncher(environment: environment, host: host, networks: networks) { machine, user in
+        let binder = VFIOBinder(root: DeviceScanner.hostRoot, records: configuration.directories.runtime + "/vfio")
+        let devices = HostDevices(binder: binder, logger: logger)
+        let launcher = QEMULauncher(environment: environment, host: host, networks: networks, devices: devices) { machine, user in
             try await storage.attachments(of: machine, for: user, images: environment.registry.state?.images ?? [:])
         }
         let tools = MachineTools(
             environment: environment, storage: storage, host: host, store: try MachineStore(stateFolder: configuration.directories.state),
             roster: MachineRoster(), departures: Departures(configuration: configuration, jobs: environment.jobs, logger: logger),
-            networks: networks,
+            networks: networks, devices: devices,
             launcher: launcher, clock: SystemClock(),
             heartbeat: HeartbeatProcess(
                 runtime: configuration.directories.runtime, usesKernelDisks: storage.usesKernelDisks, logger: logger),
@@ -59,6 +62,10 @@ package struct MachineService: MachinePart, OwnerRouting {
         for machine in stored {
             let controller = VMController(machine, tools: tools)
             _ = tools.roster.add(controller, as: machine.machine.name)
+            let id = machine.machine.definition.id
+            if let held = machine.devices, MachineProcess.adopt(folder: tools.folder(of: machine.machine.name), machine: id) != nil {
+                devices.adopt(held, of: id)
+            }
             if let arrival = machine.incoming ?? machine.arrived { tools.roster.note(arrival.migration, brings: controller) }
         }
     }
@@ -70,6 +77,7 @@ package struct MachineService: MachinePart, OwnerRouting {
             group.addTask { await tools.readiness.run(on: self) }
             group.addTask { await tools.memoryManager.run(on: self) }
             group.addTask { await firewalls.run() }
+            group.addTask { await tools.devices.run(on: self) }
             await group.waitForAll()
         }
     }

@@ -94,6 +94,7 @@ public struct LabNode: Sendable {
     /// Runs `apusd` again whenever it ends, as systemd does with `Restart=always`. What it started stays when it dies.
     private func startService() async throws(LabError) {
         let loop = """
+            export APUS_DEVICE_ROOT=\(Self.deviceRoot)
             while :; do
               "$0" --config /etc/apus/node.yaml && code=0 || code=$?
               echo "lab: apusd ended with code $code, starting it again"

@@ -40,7 +40,9 @@ extension MemoryRuntime {
             host: HostCapabilities(machineUser: user, users: MachineUsers(like: user, in: .standard), hypervisor: hypervisor, cpu: cpu),
             store: try MachineStore(stateFolder: directories.state), roster: MachineRoster(),
             departures: Departures(configuration: configuration, jobs: environment.jobs, logger: silentLogger),
-            networks: HostNetworks(configuration: configuration, registry: self, logger: silentLogger), launcher: self, clock: clock,
+            networks: HostNetworks(configuration: configuration, registry: self, logger: silentLogger),
+            devices: HostDevices(binder: VFIOBinder(root: directory, records: directories.runtime + "/vfio"), logger: silentLogger),
+            launcher: self, clock: clock,
             heartbeat: HeartbeatProcess(runtime: directories.runtime, usesKernelDisks: false, logger: silentLogger), secondSite: sites,
             writeBarrier: { await self.quiesce($0) }, probeVolume: { _, _ in })
     }

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -81,6 +82,10 @@ static void become(const struct cprocess_spawn_request *request, int status) {
     if (syscall(SYS_close_range, 3, ~0U, CLOSE_RANGE_CLOEXEC)) fail(status, CPROCESS_STAGE_DESCRIPTORS);
     if (chdir("/")) fail(status, CPROCESS_STAGE_DESCRIPTORS);
     umask(077);
+    // Raising the hard limit needs CAP_SYS_RESOURCE, which a container can lack. The program then fails only if it reaches the limit.
+    struct rlimit locked = {request->locked_memory_bytes, request->locked_memory_bytes};
+    static const char unlocked[] = "cannot raise RLIMIT_MEMLOCK, because the node service lacks CAP_SYS_RESOURCE\n";
+    if (request->locked_memory_bytes && setrlimit(RLIMIT_MEMLOCK, &locked)) (void)!write(2, unlocked, sizeof unlocked - 1);
 
     // The system calls themselves: the C library's functions first take the lock of its list of threads, to change them all
     // (nptl(7)). A thread of the caller that was just being made holds it for ever in this copy.

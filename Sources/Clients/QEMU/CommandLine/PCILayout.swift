@@ -117,6 +117,9 @@ enum PCILayout {
         }
     }
 
+    /// A PCI device of the host. Both layouts of Q35 give it a root port, and i440FX has no free slot for it.
+    static func hostDevice(_ index: Int) -> Place { behindPort("port-host\(index)", slot: 0x08, function: index, chassis: 40 + index) }
+
     /// i440FX has no free slot, so the balloon takes a free function of the chipset's slot.
     var balloon: Place {
         switch self {

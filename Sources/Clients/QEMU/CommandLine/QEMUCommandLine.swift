@@ -31,6 +31,10 @@ public struct MachineHostSettings: Hashable, Sendable {
     public var generationID: UUID?
     /// Whether the process gets ``SharedMemory``.
     public var hasSharedMemory = false
+    /// The host devices of ``VMDefinition/pciDevices``, in the same order.
+    public var pciDevices: [PCIHostDevice] = []
+    /// The USB host devices that the VM boots with.
+    public var usbDevices: [USBHostDevice] = []
 
     public init(
         acceleration: Acceleration, folder: MachineFolder, attachments: [String: DiskAttachment], firmwareVariables: DiskAttachment? = nil,
@@ -116,6 +120,8 @@ public struct QEMUCommandLine: Hashable, Sendable {
     public var tpm: MachineTPM?
     /// Whether the process runs without transparent huge pages, which would fill the holes that a balloon leaves.
     public var avoidsHugePages = false
+    /// The memory that the process may lock; nil for the limit of the node service.
+    public var lockedMemoryBytes: UInt64?
 
     public init(
         _ machine: VirtualMachine, layout: HardwareLayout = .basic, on host: MachineHostSettings
@@ -131,6 +137,8 @@ public struct QEMUCommandLine: Hashable, Sendable {
         files = host.seed.map { [Builder.seedFile: $0] } ?? [:]
         tpm = builder.tpm
         avoidsHugePages = definition.hasDynamicMemory
+        // VFIO pins all memory of the guest, including hot-added modules, video memory and ROMs.
+        if !host.pciDevices.isEmpty { lockedMemoryBytes = UInt64(max(definition.memoryMiB, definition.maxMemoryMiB ?? 0) + 1_024) << 20 }
     }
 }
 
@@ -164,7 +172,8 @@ private struct Builder {
         for index in definition.disks.indices { try addDisk(index) }
         for (index, drive) in (definition.cdroms ?? []).enumerated() { try add(drive, index) }
         if host.seed != nil { addSeed() }
-        if definition.guest == .windows { addTablet() }
+        if definition.hasUSBController { addUSB() }
+        addPCIHostDevices()
         if definition.hasTPM { try addTPM() }
         if layout != .basic { try addWatchers() }
         if layout >= .pluggable { for port in places.pluggablePorts where !ports.contains(port) { add(port: port) } }
@@ -318,10 +327,22 @@ private struct Builder {
         add("-device", PCILayout.bridge.json)
     }
 
-    /// A mouse whose pointer is where the viewer's is.
-    private mutating func addTablet() {
+    /// The controller and the host devices. Windows also gets a tablet, which keeps its pointer at the position of the viewer's.
+    private mutating func addUSB() {
         add(device: ["driver": "qemu-xhci", "id": "usb"], at: places.usb)
-        add("-device", (["driver": "usb-tablet", "id": "tablet", "bus": "usb.0"] as OptionValue).json)
+        if definition.guest == .windows { add("-device", (["driver": "usb-tablet", "id": "tablet", "bus": "usb.0"] as OptionValue).json) }
+        for device in host.usbDevices { add("-device", device.options.json) }
+    }
+
+    private mutating func addPCIHostDevices() {
+        for (index, device) in host.pciDevices.enumerated() {
+            let place = PCILayout.hostDevice(index)
+            if let port = place.rootPort { add(port: port) }
+            for function in device.options(index: index, on: place.bus) { add("-device", function.json) }
+        }
+        // QEMU's default is 40 address bits.
+        let window = PCIHostDevice.firmwareWindowMiB(for: host.pciDevices, addressBits: definition.addressBits ?? 40)
+        if definition.firmware == .uefi, let window { add("-fw_cfg", "name=opt/ovmf/X-PciMmio64Mb,string=\(window)") }
     }
 
     /// Only dynamic memory inflates the balloon. Every guest reports free pages through it, which the host neither holds nor migrates.

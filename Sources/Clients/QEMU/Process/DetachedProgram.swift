@@ -71,7 +71,7 @@ public struct DetachedProgram: Hashable, Sendable {
 
     static func spawn(
         _ program: String, _ arguments: [String], input: Int32 = -1, log: Int32, record: Int32, user: UInt32, group: UInt32,
-        groups: [UInt32], avoidsHugePages: Bool = false
+        groups: [UInt32], avoidsHugePages: Bool = false, lockedMemoryBytes: UInt64? = nil
     ) throws(MachineProcessError) -> ProcessIdentity {
         // Nothing of the node service's own environment reaches it.
         let environment = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/", "LC_ALL=C"]
@@ -81,7 +81,8 @@ public struct DetachedProgram: Hashable, Sendable {
                     var request = cprocess_spawn_request(
                         path: arguments[0], arguments: arguments, environment: environment, user: user, group: group,
                         groups: groups.baseAddress, group_count: groups.count, input_descriptor: input, log_descriptor: log,
-                        record_descriptor: record, deadline_milliseconds: 10_000, avoids_huge_pages: avoidsHugePages ? 1 : 0)
+                        record_descriptor: record, deadline_milliseconds: 10_000, avoids_huge_pages: avoidsHugePages ? 1 : 0,
+                        locked_memory_bytes: lockedMemoryBytes ?? 0)
                     var result = cprocess_spawn_result()
                     let code = cprocess_spawn_detached(&request, &result)
                     return (code, result)

@@ -210,6 +210,7 @@ extension MachineProcess {
         defer { withExtendedLifetime(memory) {} }
         return try DetachedProgram.spawn(
             program, commandLine.arguments, input: memory?.file.fileDescriptor ?? -1, log: log, record: record, user: user.userID,
-            group: user.groupID, groups: user.groups, avoidsHugePages: commandLine.avoidsHugePages)
+            group: user.groupID, groups: user.groups, avoidsHugePages: commandLine.avoidsHugePages,
+            lockedMemoryBytes: commandLine.lockedMemoryBytes)
     }
 }

@@ -144,6 +144,9 @@ enum HypervisorTests: TestFamily {
     }
 
     static func passthrough(_ facts: CollectedFacts) -> TestOutcome {
+        let findings = facts.answers.flatMap { $0.hypervisor.passthrough?.findings(on: $0.node) ?? [] }
+        // Once devices are mapped, the IOMMU of the other nodes does not matter.
+        if !findings.isEmpty { return TestOutcome(findings) }
         if facts.answers.allSatisfy({ $0.hypervisor.hasIOMMU == false }) {
             return .notApplicable("No node has an enabled IOMMU, so devices cannot be passed through to VMs.")
         }
@@ -167,6 +170,8 @@ struct HypervisorFacts: Hashable, Sendable, Codable {
     /// Whether the kernel lets guests be hypervisors themselves; nil without KVM.
     var allowsNesting: Bool?
     var hasIOMMU: Bool?
+    /// nil if the node has no mapped devices.
+    var passthrough: PassthroughFacts?
     /// Whether QEMU may receive by post-copy (`vm.unprivileged_userfaultfd`).
     var acceptsPostCopy: Bool?
     var firmwareImages: [String] = []

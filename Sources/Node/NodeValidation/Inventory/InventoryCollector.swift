@@ -40,6 +40,7 @@ struct InventoryCollector: Sendable {
         }
         let (backendDisks, freeBytes, nfs) = await (readings, space, nfsFacts())
         let hasEncryptionKey = await context.cluster?.engine.view?.state.currentEncryptionKey != nil
+        let state = await context.cluster?.engine.view?.state
         // Files of the kernel answer at once, but a directory on a share that is gone does not.
         return await onOwnThread("inventory") {
             var inventory = fill(NodeInventory(node: context.node, collectedAt: begin), answers.0, answers.1)
@@ -47,6 +48,7 @@ struct InventoryCollector: Sendable {
             inventory.storage.mark(answers.2)
             inventory.storage.backends = backends
             inventory.storage.nfs = nfs
+            inventory.hypervisor.passthrough = PassthroughFacts(FactReader(), of: context.node, in: state)
             inventory.storage.hasEncryptionKey = hasEncryptionKey ? true : nil
             for (index, share) in inventory.storage.shares.enumerated() {
                 inventory.storage.shares[index].freeBytes = freeBytes[share.path] ?? nil

@@ -2,6 +2,7 @@ import ClusterModel
 import ClusterRules
 import DurableFiles
 import Foundation
+import NodeHost
 
 /// What this node remembers of a machine across restarts. Who may run it is not here: that stands on the shared disk.
 package struct StoredMachine: Codable, Hashable, Sendable {
@@ -57,6 +58,8 @@ package struct StoredMachine: Codable, Hashable, Sendable {
     var balloonMiB: Int?
     /// True while the guest is paused because it exceeds its assigned size.
     var lacksMemory: Bool?
+    /// The host devices of its last QEMU on this node. The VM holds them only while that process exists.
+    var devices: [MappedDevice]?
 
     struct IncomingMigration: Codable, Hashable, Sendable {
         var migration: UUID

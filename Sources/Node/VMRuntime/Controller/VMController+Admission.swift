@@ -18,6 +18,7 @@ extension VMController {
         if stored.incoming != nil || !isHere { conditions.append(.handover) }
         if stored.importing != nil { conditions.append(.importing) }
         if stored.machine.origin != nil { conditions.append(.liveRestore) }
+        if local?.machine.definition.hasHostDevices == true { conditions.append(.passthrough) }
         return conditions
     }
 

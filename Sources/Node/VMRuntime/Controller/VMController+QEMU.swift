@@ -79,7 +79,9 @@ extension VMController {
         isLaunching = true
         defer { isLaunching = false }
         do {
+            try await Passthrough.claim(self, for: machine.definition)
             try await reserveMemory(for: launch, atLeastMiB: leastMiB, inheriting: inherited)
+            try Passthrough.requirePinnableMemory(self, machine.definition.hostMemoryMiB, for: machine.definition)
             let process = try await tools.launcher.start(launch) { try await LiveRestore.showOrigin(self, of: machine, to: $0) }
             started = process
             let local = try await LocalMachine.attach(
@@ -100,6 +102,7 @@ extension VMController {
             await LiveRestore.endShowing(self)
             if started != nil { await tools.launcher.cleanUp(after: machine, in: folder) }
             try killed.get()
+            releaseDevices()
             throw error
         }
     }
@@ -174,7 +177,14 @@ extension VMController {
         await LiveRestore.endShowing(self)
         copies.restoring = Restoring()
         storage.detached(machine.definition.id)
+        tools.devices.release(machine.definition.id)
         do { try folder.giveBack() } catch { log("failed to reset the owner of the runtime files of a VM", error) }
+    }
+
+    /// Frees the host devices of the VM, unless a QEMU process can have them open.
+    func releaseDevices() {
+        let id = stored.machine.definition.id
+        if !tools.devices.assignments.devices(of: id).isEmpty, process == nil { tools.devices.release(id) }
     }
 
     /// A network may get another VLAN, and the host another bridge for it, while the machine runs.

@@ -34,6 +34,8 @@ extension VMController {
     private func reconcileLocked() async {
         await ProcessReplacement.recover(self)
         await adopt()
+        // A wait for dependencies can end without a start, and an adopted QEMU can exit before this service has connected to it.
+        if !awaitsDependencies, !isLaunching { releaseDevices() }
         if await forgetIfHandedOver() { return }
         await followDesiredState()
         LiveRestore.keepShowingOrigin(self)
@@ -251,6 +253,7 @@ extension VMController {
         await TPMTransfer.settleTPM(self, local)
         if queue.lock.copy == nil, !isMigrating { await DeviceRemoval.reconcile(self, with: local) }
         await Reconfiguration.finishInterrupted(self, local)
+        await Passthrough.reconcile(self, with: local)
         await tools.launcher.filterSenders(of: local.machine)
         do { try await tools.launcher.loadFirewall(of: local.machine, newAdapters: []) } catch { log("failed to load a firewall", error) }
         await followNetworks(local)

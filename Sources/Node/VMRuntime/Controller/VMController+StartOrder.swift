@@ -2,6 +2,7 @@ import ClusterModel
 import ClusterRules
 import Executors
 import NodeContext
+import NodeHost
 
 /// Delays an automatic start until the VM's dependencies are ready.
 extension VMController {
@@ -25,6 +26,9 @@ extension VMController {
         switch decision {
         case .wait(let note):
             memoryNotes.waitingMiB = state.machines[name]?.startupMiB
+            if let definition = state.machines[name]?.startDefinition, tools.devices.obstacle(to: definition) == nil {
+                try tools.devices.claim(for: definition, preferring: stored.devices ?? [])
+            }
             dependencyWait = wait
             show(.starting, note: note)
             if registry.nodeID.map(state.acceptsVMs) == false { await giveAway(after: clock.now - wait.began) }

@@ -252,6 +252,11 @@ extension VMController {
     func endRest() async {
         if await mustRest {
             rest.state = .stopped
+            if await restartsElsewhere {
+                rest.note = "It was shut down for the drain of \(node), because it has host devices."
+                await giveAway(after: StartAttempts.returnDelay)
+                since.nextRound = clock.now + .seconds(2)
+            }
             rest.note = "The VM remains stopped until \(node) is resumed: apus node resume \(node)"
             return
         }
@@ -268,7 +273,15 @@ extension VMController {
     var mustRest: Bool {
         get async {
             guard let id = registry.nodeID, let state = await registry.state, let own = state.nodes[id] else { return false }
-            return own.service != .active && (own.isRestarting == true || state.machines[name]?.policy?.departure == .stop)
+            return own.service != .active && (own.isRestarting == true || state.machines[name]?.stopsForDrain == true)
+        }
+    }
+
+    /// Whether a VM that a drain has shut down because of its host devices may start on another node.
+    private var restartsElsewhere: Bool {
+        get async {
+            guard stored.shouldRun, stored.machine.definition.hasHostDevices, let state = await registry.state else { return false }
+            return state.machines[name]?.policy?.departure != .stop && !ClusterShutdown.isInProgress(in: state)
         }
     }
 }

@@ -206,7 +206,7 @@ extension VMController {
         return outcome
     }
 
-    /// Why its policy or this host's CPU keeps it from being started here; nil when it can start.
+    /// Why its policy, this host's CPU or a missing device keeps it from being started here; nil when it can start.
     var exclusion: String? {
         get async {
             let inLog = await registry.state?.machines[name]
@@ -217,7 +217,9 @@ extension VMController {
             if let image = inLog?.savedState {
                 return await obstacle(toLoading: image) ?? host.obstacle(toStarting: stored.machine.definition, on: node)
             }
-            return host.obstacle(toStarting: inLog?.planned ?? inLog?.machine.definition ?? stored.machine.definition, on: node)
+            let definition = inLog?.planned ?? inLog?.machine.definition ?? stored.machine.definition
+            if let obstacle = host.obstacle(toStarting: definition, on: node) { return obstacle }
+            return await Passthrough.obstacle(self, to: definition)
         }
     }
 

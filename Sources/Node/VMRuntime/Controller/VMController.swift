@@ -6,6 +6,7 @@ import Foundation
 import Logging
 import MachineRules
 import NodeContext
+import NodeHost
 import QEMU
 import VMMigration
 import VMProcess
@@ -140,6 +141,7 @@ actor VMController: ManagedVM {
             status.guest = guest
             status.guestRequests = guestRequests
             status.dynamicMemory = dynamicMemory
+            status.devices = tools.devices.assignments.status(of: stored.machine.definition.id)
             status.hasEnlargedQueues = hasEnlargedQueues ? true : nil
             status.qemu = local?.qemuStatus
             status.generationID = local?.process.generationID
@@ -196,6 +198,7 @@ actor VMController: ManagedVM {
     func forget() async throws {
         try tools.store.remove(name)
         roster.remove(self, named: name)
+        releaseDevices()
         if memoryNotes.guest != nil { tools.memoryManager.remove(stored.machine.definition.id) }
         copies.erasure?.task.cancel()
         changes.signal()

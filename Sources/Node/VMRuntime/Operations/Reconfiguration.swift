@@ -67,7 +67,13 @@ package enum Reconfiguration {
         let change = DefinitionChange(
             from: current, to: wanted, plugs: vm.local?.process.plugs(for: current) ?? noPlugs, isSaved: inLog.savedState != nil,
             guestMemoryMiB: guestMiB)
-        if vm.local != nil { try await requireFreeMemory(vm, change.now.memoryMiB - current.memoryMiB) }
+        if vm.local != nil {
+            try await requireFreeMemory(vm, change.now.memoryMiB - current.memoryMiB)
+            try Passthrough.requirePinnableMemory(vm, change.now.memoryMiB - current.memoryMiB, for: current)
+            if change.now.usbDevices != current.usbDevices, let obstacle = await Passthrough.obstacle(vm, to: change.now) {
+                throw vm.error(.refused, obstacle)
+            }
+        }
         if let conflict = inLog.savedStateConflict(with: change.now) { throw vm.error(.refused, conflict) }
         let transaction = VMTransaction(
             of: inLog, change, name: request.definition.name, policy: request.policy, policyRevision: request.policyRevision)

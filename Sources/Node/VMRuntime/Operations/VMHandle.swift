@@ -65,7 +65,7 @@ extension VMHandle {
     /// How long a request waits for the lock. Reconciliation holds it for milliseconds, and a start for seconds.
     static var patience: Duration { .seconds(15) }
 
-    package var folder: MachineFolder { MachineFolder(path: configuration.directories.runtime + "/machines/\(name)") }
+    package var folder: MachineFolder { tools.folder(of: name) }
     package var name: VMName { stored.machine.name }
     /// The QEMU process of the VM, whether or not its monitor is connected.
     package var process: MachineProcess? { local?.process ?? unreachableProcess }
@@ -126,6 +126,7 @@ extension VMHandle {
         let user = local.process.user
         let attachments = try await attachments(of: machine, for: user)
         try await connectAdapters(of: machine, previous: local.machine.definition, for: user)
+        try await Passthrough.followDefinition(self, local)
         try await local.follow(
             machine, attachments.disks, taps: machine.definition.taps, adapters: host.adapterSettings(for: local.process))
     }

@@ -29,7 +29,7 @@ extension ClusterFollower {
         await makeWay(for: operation, on: id)
         let due = isSiteOff ? ShutdownOrder.due(in: state, running: await runningMachines(), after: elapsed) : nil
         for machine in state.machines(ownedBy: id)
-        where machine.desired == .running && due?.contains(machine.name) != false && (isLate || machine.policy?.departure == .stop) {
+        where machine.desired == .running && due?.contains(machine.name) != false && (isLate || machine.stopsForDrain) {
             await roster[machine.name]?.shutDownForDrain(isOverdue: isSiteOff && elapsed > ShutdownOrder.limit)
         }
     }

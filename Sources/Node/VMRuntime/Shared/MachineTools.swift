@@ -18,6 +18,7 @@ package struct MachineTools: Sendable {
     let roster: MachineRoster
     package let departures: Departures
     package let networks: HostNetworks
+    let devices: HostDevices
     let launcher: any VMLauncher
     let clock: any NodeClock
     package var siteMoves: [SiteMoveControl] { environment.jobs.running(.siteMove).compactMap { $0.detail as? SiteMoveControl } }
@@ -34,6 +35,11 @@ package struct MachineTools: Sendable {
     var probeVolume: @Sendable (StorageAccess, DiskID) async throws -> Void = { storage, volume in
         let disk = try await storage.knownDisk(volume)
         _ = try await disk.read(byteOffset: 0, count: disk.blockByteCount)
+    }
+
+    /// The runtime directory of a VM.
+    func folder(of name: VMName) -> MachineFolder {
+        MachineFolder(path: environment.configuration.directories.runtime + "/machines/\(name)")
     }
 
     /// The VM for an operation between sites; nil if it is not on this node.

@@ -29,7 +29,10 @@ extension MachinePart {
             of: node, memory: memory, disks: storage.visibleDisks(), machinesRunning: running, networks: tools.networks)
         facts.isCompared = gate.mayStart
         facts.certificateWarning = tools.certificateWarning.text.withLock { $0 }
+        let devices = tools.devices.assignments
+        facts.freeDevices = devices.freeCounts
         facts.condition = await environment.condition.current(with: facts)
+        facts.condition?.deviceFaults = devices.faults
         facts.condition?.memoryFaults = tools.memoryManager.faults
         return facts
     }

@@ -34,6 +34,7 @@ struct cprocess_spawn_request {
     int record_descriptor;  // receives "PID START-TICKS\n" before execve(2)
     int deadline_milliseconds;
     int avoids_huge_pages;  // nonzero disables transparent huge pages for the program
+    uint64_t locked_memory_bytes;  // nonzero sets RLIMIT_MEMLOCK; a failure is written to the log
 };
 
 struct cprocess_spawn_result {
