@@ -225,6 +225,13 @@ struct FactJudgeTests {
         Fault(HypervisorCatalogue.processorBaseline, .failure, ["No CPU model"]) { $0.hypervisor.cpuModels = ["486"] },
         Fault(HypervisorCatalogue.hugepages, .warning, ["none"]) { $0.hardware.memory.hugepages = [] },
         Fault(HypervisorCatalogue.passthrough, .warning, ["disabled"]) { $0.hypervisor.hasIOMMU = false },
+        Fault(HypervisorCatalogue.passthrough, .warning, ["cannot pass through 1-2"]) {
+            let fault = NodeFault(.blocking, "cannot pass through 1-2", remedy: "Connect it.")
+            $0.hypervisor.passthrough = PassthroughFacts(devices: [PassthroughFacts.Device(address: "1-2", fault: fault)])
+        },
+        Fault(HypervisorCatalogue.passthrough, .warning, ["no interrupt remapping"]) {
+            $0.hypervisor.passthrough = PassthroughFacts(devices: [], lacksInterruptRemapping: true)
+        },
     ]
 
     @Test("A broken fact is found, with its words and a cure", arguments: faults)
