@@ -37,7 +37,7 @@ struct FirewallTests {
                 try await browser.click(.button, "Trace")
                 try await browser.see(verdict)
             }
-            try await checkLayout("firewall-vm", browser)
+            try await browser.checkLayout("firewall-vm")
 
             try await stage.open("firewall")
             try await browser.click(.button, "Remove rule set…")
@@ -56,7 +56,7 @@ struct FirewallTests {
         try await browser.write("in accept tcp port 80,443\nin allow icmp", into: "Rules")
         try await browser.click(.button, "Create rule set")
         try await browser.see("\"in allow icmp\" is not a valid firewall rule")
-        try await checkLayout("firewall-create", browser)
+        try await browser.checkLayout("firewall-create")
         try await browser.write("in accept tcp port 80,443\nin accept icmp", into: "Rules")
         try await browser.click(.button, "Create rule set")
         try await browser.see("Rules of web")
@@ -64,7 +64,7 @@ struct FirewallTests {
         try await browser.write("50", into: "Priority")
         try await browser.click(.button, "Save")
         try await browser.see(row: "<b>Shop</b> servers", "50", "web1")
-        try await checkLayout("firewall-rule-sets", browser)
+        try await browser.checkLayout("firewall-rule-sets")
     }
 
     private func editAdapter(_ stage: ConsoleStage, _ browser: Browser) async throws {
@@ -72,19 +72,9 @@ struct FirewallTests {
         try await browser.click(.link, "Edit firewall…")
         try await browser.write("in accept tcp port 22 from 192.0.2.0/24", into: "Rules of lan")
         try await browser.choose("Drop", from: "Outbound policy of lan")
-        try await checkLayout("firewall-adapter", browser)
+        try await browser.checkLayout("firewall-adapter")
         try await browser.click(.button, "Save")
         try await browser.see(row: "in accept tcp port 22", "Adapter rule 1")
         try await browser.see("tracked connection")
-    }
-
-    private func checkLayout(_ name: String, _ browser: Browser) async throws {
-        for look in Look.all {
-            try await browser.look(look.size, look.appearance)
-            try await browser.picture("\(name), \(look.size.width) px, \(look.appearance)")
-            #expect(try await browser.barriers(of: look.aspect, within: "#page", pictures: ".rack").isEmpty, "\(name)")
-            #expect(try await browser.overhangs().isEmpty, "\(name)")
-        }
-        try await browser.look(.desk, .light)
     }
 }

@@ -17,7 +17,7 @@ struct Page: CustomStringConvertible, Sendable {
         "tasks", "audit", "what-if?nodes=n2", "balancing", "apply", "machines/web1/convert-disks",
         "replication", "replicate", "rehearsal", "site-token", "add-site", "site-move", "site-failover",
         "machines/web1/hardware", "machines/web1/usage", "machines/web1/snapshots", "machines/web1/migrations",
-        "firewall", "create-rule-set", "machines/web1/firewall", "machines/web1/edit-firewall",
+        "firewall", "create-rule-set", "machines/web1/firewall", "machines/web1/edit-firewall", "devices", "create-device-mapping",
     ].map { Page(address: $0) }
 
     /// Nothing on the page waits for an answer.

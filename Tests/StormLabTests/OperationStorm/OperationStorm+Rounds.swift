@@ -162,6 +162,7 @@ extension OperationStorm {
                 }
             }
             try await node.powerOn()
+            try await node.installDevices()
             log("\(node.name) is on")
             try await sites.hq.stage.wait(until: "\(name) has quorum", of: [name], patience: 180) { @Sendable in $0[name]?.isOpen == true }
             poweredOffNode = nil

@@ -91,6 +91,7 @@ extension OperationStorm {
             if !presence.allows(exists: exists) { found.append("\(name) \(exists ? "exists" : "is missing")") }
         }
         if found.isEmpty { found = try await firewallDifferences() }
+        if found.isEmpty { found = try await deviceDifferences() }
         return found.isEmpty ? try await leaks(library: library) : found.sorted()
     }
 

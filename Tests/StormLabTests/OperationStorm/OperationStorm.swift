@@ -100,6 +100,7 @@ final class OperationStorm {
         for label in Self.volumes { volumeIDs[label] = try await volume(label)?.id }
         try await createKeys()
         try await createRuleSets()
+        try await mapDevices()
         try await connectSourceHost()
         let bmcs = settings.storage == .nfs ? try await startBMCs() : []
         defer { for bmc in bmcs { bmc.terminate() } }

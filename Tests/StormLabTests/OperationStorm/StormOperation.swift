@@ -24,7 +24,7 @@ struct StormOperation {
         (self.name, self.isLong, self.isApplicable, self.run) = (name, isLong, isApplicable, run)
     }
 
-    static let onVMs = power + disks + encryption + firewall + memory + snapshots + copies + maintenance + onBackends + onCeph
+    static let onVMs = power + disks + encryption + firewall + memory + devices + snapshots + copies + maintenance + onBackends + onCeph
     static let all = onVMs + onImages
 
     static let onImages: [Self] = [
@@ -205,7 +205,9 @@ struct StormOperation {
         Self("drain-node") { call in
             let node = call.vm.status?.owner ?? call.node.name
             call.storm.repairs.append("node resume \(node)")
-            try await call.apus("node pause \(node) --drain")
+            // Even without the flag, the drain restarts a VM that starts with a device after the request was accepted.
+            for vm in call.storm.vms where vm.hasHostDevices { vm.allow([.reboots]) }
+            try await call.apus("node pause \(node) --drain \(call.pick(["", "--restart-vms"]))")
         },
         Self("drain-volume", isLong: true) { call in
             call.storm.repairs.append("disk resume \(call.volume)")
