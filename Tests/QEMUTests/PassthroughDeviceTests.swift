@@ -25,7 +25,7 @@ struct PassthroughDeviceTests {
         let line = try commandLine(definition, pci: pci, usb: [USBHostDevice(file: "/dev/bus/usb/001/005", port: 2)])
         #expect(
             line.arguments.filter { $0.contains("vfio-pci") || $0.contains("usb-host") } == [
-                #"{"driver":"usb-host","id":"hostusb2-001-005","hostdevice":"/dev/bus/usb/001/005","bus":"usb.0","port":"2","bootindex":1102}"#,
+                #"{"driver":"usb-host","id":"hostusb2-001-005","hostdevice":"/dev/bus/usb/001/005","bus":"usb.0","port":"2","bootindex":2001005}"#,
                 #"{"driver":"vfio-pci","id":"hostpci0.0","host":"0000:01:00.0","bus":"port-host0","addr":"0x0.0x0","multifunction":true,"bootindex":1000}"#,
                 #"{"driver":"vfio-pci","id":"hostpci0.1","host":"0000:01:00.3","bus":"port-host0","addr":"0x0.0x1","multifunction":true,"bootindex":1001}"#,
                 #"{"driver":"vfio-pci","id":"hostpci1.0","host":"0000:02:10.4","bus":"port-host1","addr":"0x0.0x0","multifunction":false,"bootindex":1008}"#,
@@ -57,7 +57,7 @@ struct PassthroughDeviceTests {
         var line = try commandLine(definition, pci: pci, usb: usb, folder: bed.machineFolder("web1").path)
         line.arguments = line.arguments.map {
             $0.replacing("vfio-pci", with: "pci-testdev").replacing("usb-host", with: "usb-kbd")
-                .replacing(/,"(host|hostdevice)":"[^"]*"|,"bootindex":1[0-9]{3}/, with: "")
+                .replacing(/,"(host|hostdevice)":"[^"]*"|,"bootindex":[0-9]{4,}/, with: "")
         }
         // A test host may not be allowed to raise the limit.
         line.lockedMemoryBytes = 12_288

@@ -43,24 +43,23 @@ public struct USBHostDevice: Hashable, Sendable {
     public let port: Int
     /// Its ID in QEMU. It contains the port and the file's numbers, so QEMU's device list shows what is attached, also after a replug.
     public let id: String
-    private let file: String
+    /// The options of `-device` and `device_add`; JSON.
+    public let deviceOptions: String
 
     /// - Parameter file: The device file, such as `/dev/bus/usb/001/005`.
     public init(file: String, port: Int) {
-        (self.file, self.port) = (file, port)
-        id = "hostusb\(port)-" + file.split(separator: "/").suffix(2).joined(separator: "-")
+        let numbers = file.split(separator: "/").suffix(2)
+        self.port = port
+        id = "hostusb\(port)-" + numbers.joined(separator: "-")
+        // QEMU frees the boot index of a removed device with a delay, so the next device on that port needs another one.
+        let bootIndex = UInt64(port) * 1_000_000 + (UInt64(numbers.joined()) ?? 0)
+        let options: OptionValue = [
+            "driver": "usb-host", "id": .text(id), "hostdevice": .text(file), "bus": "usb.0", "port": .text("\(port)"),
+            "bootindex": .number(bootIndex),
+        ]
+        deviceOptions = options.json
     }
 
     /// The port of the device with an ID; nil for other kinds of devices.
     public static func port(ofID id: String) -> Int? { id.prefixMatch(of: /hostusb([0-9])-/).flatMap { Int($0.1) } }
-
-    /// For `device_add`; JSON. Like a hot-plugged disk, it has no place in the boot order.
-    public var deviceOptions: String { options.without("bootindex").json }
-
-    var options: OptionValue {
-        [
-            "driver": "usb-host", "id": .text(id), "hostdevice": .text(file), "bus": "usb.0", "port": .text("\(port)"),
-            "bootindex": .number(UInt64(1_100 + port)),
-        ]
-    }
 }

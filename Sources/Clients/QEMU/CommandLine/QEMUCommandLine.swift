@@ -331,7 +331,7 @@ private struct Builder {
     private mutating func addUSB() {
         add(device: ["driver": "qemu-xhci", "id": "usb"], at: places.usb)
         if definition.guest == .windows { add("-device", (["driver": "usb-tablet", "id": "tablet", "bus": "usb.0"] as OptionValue).json) }
-        for device in host.usbDevices { add("-device", device.options.json) }
+        for device in host.usbDevices { add("-device", device.deviceOptions) }
     }
 
     private mutating func addPCIHostDevices() {
