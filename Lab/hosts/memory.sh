@@ -13,7 +13,7 @@ is_shrunk() { has greedy balloon working && [ "$(vm_field greedy assignedMiB)" -
 has_ended() { on n1 20 "[ ! -e /proc/$1/exe ]"; }
 # overrun - unloads the balloon driver, and fills more memory than the guest has beside the other VM, but less than it gets alone.
 overrun() {
-  in_guest n1 greedy '(sleep 20; rmmod virtio_balloon; mkdir /t; mount -t tmpfs -o size=1g t /t; dd if=/dev/zero of=/t/x bs=1M count=650) >/dev/null 2>&1 &'
+  in_guest n1 greedy '(sleep 20; rmmod virtio_balloon; mkdir /t; mount -t tmpfs -o size=1g t /t; dd if=/dev/zero of=/t/x bs=1M count=600) >/dev/null 2>&1 &'
 }
 # check_host - checks that the other VM still has its process, and that the host never ran out of memory.
 check_host() {
