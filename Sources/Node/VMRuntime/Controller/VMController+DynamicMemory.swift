@@ -152,6 +152,8 @@ extension VMController {
     /// Proposes the last result of the balloon check to the log.
     func reportBalloon() async {
         guard let report = memoryNotes.guest?.report, let entry = await logEntry, entry.owner == registry.nodeID else { return }
+        // Placement must not count the startup size of a VM that its node cannot limit.
+        if case .verified = report, memoryNotes.guest?.limitProblem != nil { return }
         switch await registry.order(.recordBalloon(machine: name, epoch: entry.epoch, report: report)) {
         case .applied: break
         case .rejected(let reason):

@@ -48,14 +48,14 @@ final class MemoryManager: Sendable {
             // After a restart of the service, the VMs that it has not adopted yet make the node look emptier than it is.
             var lastShortage = node.clock.now
             for await _ in arrivals {
-                while !claims.isEmpty {
+                for await _ in ticks(every: Self.interval, startsNow: true, isExact: true, clock: node.clock) {
+                    if claims.isEmpty { break }
                     let returnsMemory = node.clock.now - lastShortage >= MemoryAllocation.returnDelay
                     let isShort = await commitments.run { () async -> Bool in await self.allocate(on: node, returnsMemory: returnsMemory) }
                     if isShort { lastShortage = node.clock.now }
                     for claim in claims {
                         if let vm = node.roster[claim.definition.name] { group.addTask { await vm.controlMemory() } }
                     }
-                    guard await node.clock.sleep(for: Self.interval) else { return }
                 }
             }
         }
