@@ -18,10 +18,10 @@ eventually() {
   until output=$("$@" 2>&1); do [ $SECONDS -lt $end ] || die "$what: not in time${output:+. Last output: $output}"; sleep 1; done
 }
 
-# install_nodes [--nvme|--kvm] [PACKAGE.deb...] - starts the hosts of `nodes` as standalone nodes with these packages.
+# install_nodes [--nvme|--kvm|--iommu] [PACKAGE.deb...] - starts the hosts of `nodes` as standalone nodes with these packages.
 install_nodes() {
   protocol=()
-  case ${1:-} in --nvme | --kvm) protocol=("$1"); shift ;; esac
+  case ${1:-} in --nvme | --kvm | --iommu) protocol=("$1"); shift ;; esac
   packages=("$@")
   [ $# != 0 ] || packages=("$here"/../../build-packages/${DEBIAN:+$DEBIAN/}*.deb)
   [ -e "${packages[0]}" ] || die "there are no packages; build them with \`make package\` or Lab/hosts/packages.sh"
@@ -53,7 +53,7 @@ create_cluster() {
     die "cannot create the cluster $name"
 }
 
-# form_cluster [--nvme|--kvm] [PACKAGE.deb...] - the hosts of `nodes` with these packages, a cluster of them, and the volumes vms and more.
+# form_cluster [--nvme|--kvm|--iommu] [PACKAGE.deb...] - the hosts of `nodes` with these packages, a cluster of them, and the volumes vms and more.
 form_cluster() {
   install_nodes "$@"
   step "forming a cluster"

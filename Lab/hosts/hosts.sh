@@ -1,8 +1,9 @@
 #!/bin/bash
 # hosts.sh COMMAND... - real Debian hosts as emulated machines: the nodes n1 to n3, and san, whose disks they share.
 #
-#   up [--nvme|--kvm] [HOST...]    starts n1, n2 and san, or these; takes two or three minutes. The disks come by iSCSI, or by NVMe over TCP.
+#   up [--nvme|--kvm|--iommu] [HOST...]   starts n1, n2 and san, or these; takes two or three minutes. The disks come by iSCSI, or by NVMe over TCP.
 #                                  With --kvm the nodes have an AMD CPU with SVM, and so a working /dev/kvm
+#                                  With --iommu the nodes have an IOMMU and devices for passthrough
 #   down                           ends them and removes everything
 #   status                         which run, and how many paths to the SAN each node has
 #   run HOST COMMAND...            as root; `run HOST` alone opens a shell. The variable deadline sets a timeout in seconds
@@ -16,6 +17,7 @@
 #   hold DISK                      the SAN's witness, data1 or data2 answers one more write, and takes its time with all that follow
 #   let-go DISK                    has it carry them out
 #   grow DISK GIB                  enlarges a LUN of the SAN to that size; the nodes do not rescan it
+#   usb HOST in|out                plugs in or removes the USB disk of a node with an IOMMU
 #   power-off HOST                 at once, as a power cut; its disk stays
 #   power-on HOST                  and waits until it is up
 #   emulate HOST OPTION...         runs a node in the foreground with one adapter on cluster0, and with the disks of these QEMU options
@@ -39,7 +41,7 @@ svm_cpu=EPYC,+svm,+npt,+vme,+ibpb,+amd-ssbd,+amd-stibp,+virt-ssbd
 svm_cpu+=,-rdseed,-sha-ni,-fxsr-opt,-misalignsse,-3dnowprefetch,-osvw,-topoext,-nrip-save,-xsavec,x-force-features=on
 
 die() { echo "Lab/hosts/hosts.sh: $*" >&2; exit 1; }
-usage() { sed -n 2,25p "$0" >&2; exit 64; }
+usage() { sed -n 2,27p "$0" >&2; exit 64; }
 inside() { ip netns exec $space "$@"; }
 [[ $slowdown =~ ^[1-9]$ ]] || die "APUS_HOSTS_SLOWDOWN must be a number from 1 to 9, not \"$slowdown\""
 
@@ -90,6 +92,7 @@ make_state() {
   cp --sparse=always "$image"/{disk.img,id} "$state/"
   if [ "$1" = nvme ]; then cp -r "$("$here/nvme.sh")" "$state/nvme"; fi
   [ "$1" != kvm ] || touch "$state/kvm"
+  [ "$1" != iommu ] || truncate -s 16M "$state/adapter.lun" "$state"/n{1,2,3}.usb
   truncate -s 64M "$state/witness.lun"
   truncate -s "${APUS_HOSTS_LUN_MIB:-4096}M" "$state/data1.lun" "$state/data2.lun"
   cat >"$state/ssh" <<CONF
@@ -144,7 +147,7 @@ with_host_clock() {
 
 # boot HOST - starts its machine and returns.
 boot() {
-  local host=$1 n memory i=0 network device=() disk unit words cpu=Nehalem cpus=${APUS_HOSTS_CPUS:-1}
+  local host=$1 n memory i=0 network device=() iommu=() disk unit words cpu=Nehalem cpus=${APUS_HOSTS_CPUS:-1}
   n=$(number "$host") memory=${APUS_HOSTS_MEMORY:-1536}
   rm -f "$state/$host.ssh"        # the last boot's connection
   [ -e "$state/$host.disk" ] || cp --sparse=always "$state/disk.img" "$state/$host.disk"
@@ -157,6 +160,15 @@ boot() {
   else
     # The machine type's own watchdog would be /dev/watchdog on some starts, and this one on others.
     words+=" modprobe.blacklist=iTCO_wdt"
+    if has_iommu; then
+      words+=" intel_iommu=on iommu=pt"
+      iommu=(-device "intel-iommu,intremap=on,caching-mode=on")
+      # An NVMe disk that all nodes share, in its own IOMMU group. Two devices behind a bridge, which share a group. A USB disk.
+      device+=(-device "pcie-root-port,id=port,chassis=1,addr=0x10" -device "nvme,bus=port,drive=adapter,serial=adapter"
+        -drive "id=adapter,if=none,file=$state/adapter.lun,file.locking=off,format=raw,cache=unsafe"
+        -device "pcie-pci-bridge,id=bridge,addr=0x11" -device "edu,bus=bridge,addr=1" -device "edu,bus=bridge,addr=2"
+        -device "qemu-xhci,addr=0x12" -blockdev "node-name=usb,driver=file,filename=$state/$host.usb" -device "usb-storage,id=usb,drive=usb,port=1")
+    fi
     device+=(-device i6300esb -action watchdog=reset)
     ! has_kvm || cpu=$svm_cpu
   fi
@@ -176,7 +188,7 @@ boot() {
   # A raw disk: what the host has written is in this machine's memory when the process is killed, as if the disk had taken it.
   with_host_clock nice -n 19 qemu-system-x86_64 -daemonize -pidfile "$state/$host.pid" -name "$host" \
     -machine q35 -accel tcg,tb-size=1024 -cpu "$cpu" -smp "$cpus" -m "$memory" -D "$state/$host.qemu" -nodefaults -no-user-config -display none \
-    -drive "file=$state/$host.disk,if=virtio,format=raw,cache=unsafe,discard=unmap" -device virtio-rng-pci \
+    "${iommu[@]}" -drive "file=$state/$host.disk,if=virtio,format=raw,cache=unsafe,discard=unmap" -device virtio-rng-pci \
     -virtfs "local,path=$state/share,mount_tag=share,security_model=none,readonly=on" \
     -serial "file:$state/$host.log" -qmp "unix:$state/$host.qmp,server=on,wait=off" "${device[@]}" \
     || die "QEMU does not start $host; its reason stands above"
@@ -210,6 +222,7 @@ connect() {
 is_connected() { remote "$1" "iscsiadm -m node -T $target >/dev/null 2>&1 || grep -qs traddr=10.90 /etc/nvme/discovery.conf"; }
 is_nvme() { [ -d "$state/nvme" ]; }
 has_kvm() { [ -e "$state/kvm" ]; }
+has_iommu() { [ -e "$state/adapter.lun" ]; }
 has_paths() { [ "$(paths "$1")" = "2 2 2" ]; }
 # paths NODE - how many paths to each disk work.
 paths() {
@@ -224,7 +237,7 @@ paths() {
 
 up() {
   local variant=plain chosen host
-  case ${1:-} in --nvme | --kvm) variant=${1#--}; shift ;; esac
+  case ${1:-} in --nvme | --kvm | --iommu) variant=${1#--}; shift ;; esac
   chosen=("$@")
   [ -e /dev/net/tun ] || die "this machine has no /dev/net/tun; load the module tun"
   [ $# -gt 0 ] || chosen=(n1 n2 san)
@@ -237,6 +250,8 @@ up() {
     die "the hosts that run have their disks by iSCSI; end them with \`$0 down\`"
   elif [ "$variant" = kvm ] && ! has_kvm; then
     die "the running hosts have no KVM; remove them with \`$0 down\`"
+  elif [ "$variant" = iommu ] && ! has_iommu; then
+    die "the running hosts have no IOMMU; remove them with \`$0 down\`"
   fi
   for host in "${chosen[@]}"; do pid "$host" >/dev/null || boot "$host"; done
   for host in "${chosen[@]}"; do await "$host"; done
@@ -366,16 +381,28 @@ slow() { san_command block_set_io_throttle "$1" '"bps": 0, "bps_rd": 0, "bps_wr"
 
 # san_command COMMAND DISK ARGUMENTS - sends a QMP command about a disk to the SAN's QEMU.
 san_command() {
-  local qmp=$1; shift
+  [[ " ${disks[*]} " == *" $2 "* ]] || die "the SAN has no disk \"$2\"; there are ${disks[*]}"
+  qmp san "$1" '"device": "'"$2"'", '"$3"
+}
+
+# qmp HOST COMMAND ARGUMENTS - sends a command to the QEMU that emulates a host.
+qmp() {
   local answer
-  [[ " ${disks[*]} " == *" $1 "* ]] || die "the SAN has no disk \"$1\"; there are ${disks[*]}"
-  pid san >/dev/null || die "san is off"
+  pid "$1" >/dev/null || die "$1 is off"
   answer=$({
     echo '{"execute": "qmp_capabilities"}'
-    echo '{"execute": "'"$qmp"'", "id": "set", "arguments": {"device": "'"$1"'", '"$2"'}}'
+    echo '{"execute": "'"$2"'", "id": "set", "arguments": {'"$3"'}}'
     sleep 1
-  } | timeout 20 socat -t 5 - "UNIX-CONNECT:$state/san.qmp" | grep '"id": "set"') || die "the SAN's QEMU does not answer"
-  [[ $answer == *'"return"'* ]] || die "the SAN's QEMU says $answer"
+  } | timeout 20 socat -t 5 - "UNIX-CONNECT:$state/$1.qmp" | grep '"id": "set"') || die "the QEMU of $1 does not answer"
+  [[ $answer == *'"return"'* ]] || die "the QEMU of $1 says $answer"
+}
+
+plug_usb() {      # HOST in|out
+  case $2 in
+    in) qmp "$1" device_add '"driver": "usb-storage", "id": "usb", "drive": "usb", "port": "1"' ;;
+    out) qmp "$1" device_del '"id": "usb"' ;;
+    *) usage ;;
+  esac
 }
 
 [ $# -gt 0 ] || usage
@@ -384,7 +411,7 @@ command=$1; shift
 case $command:$# in
   up:*) up "$@"; exit ;;
   down:0) down; exit ;;
-  status:0 | emulate:[1-9]* | run:[1-9]* | copy:[1-9]* | install:[1-9]* | offer:1 | cut:2 | mend:2 | split:1 | join:1 | hold:1 | let-go:1 | grow:2 | power-off:1 | power-on:1) need_up ;;
+  status:0 | emulate:[1-9]* | run:[1-9]* | copy:[1-9]* | install:[1-9]* | offer:1 | cut:2 | mend:2 | split:1 | join:1 | hold:1 | let-go:1 | grow:2 | usb:2 | power-off:1 | power-on:1) need_up ;;
   *) usage ;;
 esac
 case $command in
@@ -402,6 +429,7 @@ case $command in
   hold) slow "$1" 1 ;;
   let-go) slow "$1" 0 ;;
   grow) san_command block_resize "$1" "\"size\": $(($2 << 30))" ;;
+  usb) plug_usb "$1" "$2" ;;
   power-off) number "$1" >/dev/null; power_off "$1" ;;
   power-on) number "$1" >/dev/null; ! pid "$1" >/dev/null || die "$1 is on"; boot "$1"; await "$1" ;;
 esac

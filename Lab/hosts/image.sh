@@ -29,7 +29,7 @@ if [ "$variant" = kvm ]; then
   masked=(tgt.service libvirt-guests.service {libvirtd,virtlogd,virtlockd}{.service,.socket,-admin.socket} libvirtd-ro.socket logrotate.timer)
 fi
 # What nobody reads there, and drivers of hardware that QEMU does not give these hosts: an emulated processor needs minutes to install them.
-unwanted=(/usr/share/{doc,man,locale} {,/usr}/lib/modules/\*/kernel/{sound,drivers/{ata,bluetooth,comedi,gpu,hid,hwmon,iio,infiniband,input,media,mtd,net/{ethernet,wireless},platform,staging,usb,video}})
+unwanted=(/usr/share/{doc,man,locale} {,/usr}/lib/modules/\*/kernel/{sound,drivers/{ata,bluetooth,comedi,gpu,hid,hwmon,iio,infiniband,input,media,mtd,net/{ethernet,wireless},platform,staging,usb/{gadget,misc,serial,typec},video}})
 
 die() { echo "Lab/hosts/image.sh: $*" >&2; exit 1; }
 for tool in mmdebstrap mke2fs ssh-keygen; do

@@ -20,6 +20,9 @@ vm_field() {
   field "$2" <<<"$json"
 }
 owner() { vm_field "$1" owner || die "cannot find the owner of $1"; }
+boot_id() { on "$1" 20 "cat /proc/sys/kernel/random/boot_id"; }
+# qemu_of HOST - prints the process ID of the QEMU of the VM tick, and fails if it has none on that host.
+qemu_of() { on "$1" 20 "pgrep -f '^[^ ]*qemu-system.*tick'"; }
 serial_log() { echo "/run/apus/machines/$1/serial.log"; }
 # serial_has HOST VM PATTERN - prints the parts of the serial log that match.
 serial_has() { on "$1" 60 "cat $(serial_log "$2")" | grep -aoE "$3"; }
@@ -122,4 +125,37 @@ clean_up() {
   stop_servers
   stop_probes
   [ -n "${KEEP:-}" ] || "$hosts" down
+}
+
+save_logs() {
+  local host directory
+  directory=/var/tmp/apus-test-logs/hosts-$(basename "$0" .sh)-$EPOCHSECONDS
+  mkdir -p "$directory"
+  for host in "${nodes[@]}" san; do
+    on "$host" 20 "journalctl --no-pager -o short-precise; tail -n 200 /run/apus/*/*.log /run/apus/machines/*/*.log; grep nfs /proc/mounts
+      ps -eo pid,stat,wchan:30,args; timeout 10 apus events; cat /sys/kernel/debug/sunrpc/rpc_clnt/*/tasks" >"$directory/$host.log" 2>&1 &
+  done
+  wait
+  echo "The logs of the hosts are in $directory" >&2
+}
+clean_up_on_exit() { trap '[ $? = 0 ] || save_logs; clean_up' EXIT; }
+
+# run_steps [STEP...] [PACKAGE.deb...] - sets `packages`, and calls step_STEP for the named steps, or for `all_steps`. Named steps keep the hosts.
+# shellcheck disable=SC2154
+run_steps() {
+  local word steps=()
+  packages=()
+  for word in "$@"; do
+    if [[ $word == *.deb ]]; then packages+=("$word")
+    elif [[ " ${all_steps[*]} " == *" $word "* ]]; then steps+=("$word")
+    else sed -n '2,/^# shellcheck/ { /^# shellcheck/!p }' "$0" >&2; exit 64; fi
+  done
+  [ ${#packages[@]} != 0 ] || packages=("$here/../../build-packages/${DEBIAN:+$DEBIAN/}"*.deb)
+  if [ ${#steps[@]} = 0 ]; then steps=("${all_steps[@]}"); else KEEP=1; fi
+  clean_up_on_exit
+  for word in "${steps[@]}"; do
+    step "$word"
+    "step_$word"
+  done
+  step "done"
 }

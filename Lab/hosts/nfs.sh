@@ -19,21 +19,7 @@
 all_steps=(install cluster validate boot migrate watchdog outage fenced power unmounted)
 server=10.90.1.9 root=/mnt/apus-shares watchdog_seconds=15
 
-save_logs() {
-  local host directory=/var/tmp/apus-test-logs/hosts-nfs-$EPOCHSECONDS
-  mkdir -p "$directory"
-  for host in "${nodes[@]}" san; do
-    on "$host" 20 "journalctl --no-pager -o short-precise; tail -n 200 /run/apus/*/*.log $(serial_log tick); grep nfs /proc/mounts
-      ps -eo pid,stat,wchan:30,args; timeout 10 apus events; cat /sys/kernel/debug/sunrpc/rpc_clnt/*/tasks" >"$directory/$host.log" 2>&1 &
-  done
-  wait
-  echo "The logs of the hosts are in $directory" >&2
-}
-
-boot_id() { on "$1" 20 "cat /proc/sys/kernel/random/boot_id"; }
 has_rebooted() { local id; id=$(boot_id "$1") && [ "$id" != "$2" ]; }
-# qemu_of HOST - prints the process ID of the VM's QEMU, and fails if it has none on that host.
-qemu_of() { on "$1" 20 "pgrep -f '^[^ ]*qemu-system.*tick'"; }
 has_no_qemu() { on "$1" 20 "! pgrep -f '^[^ ]*qemu-system.*tick'"; }
 # find_vm - sets `active` to the node that runs the VM, and `standby` to the other one.
 find_vm() {
@@ -237,18 +223,4 @@ step_unmounted() {
   await_protection
 }
 
-steps=() packages=()
-for word in "$@"; do
-  if [[ $word == *.deb ]]; then packages+=("$word")
-  elif [[ " ${all_steps[*]} " == *" $word "* ]]; then steps+=("$word")
-  else sed -n 2,16p "$0" >&2; exit 64; fi
-done
-[ ${#packages[@]} != 0 ] || packages=("$here/../../build-packages/${DEBIAN:+$DEBIAN/}"*.deb)
-if [ ${#steps[@]} = 0 ]; then steps=("${all_steps[@]}"); else KEEP=1; fi
-
-trap '[ $? = 0 ] || save_logs; clean_up' EXIT
-for name in "${steps[@]}"; do
-  step "$name"
-  "step_$name"
-done
-step "done"
+run_steps "$@"
