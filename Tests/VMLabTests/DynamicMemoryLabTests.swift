@@ -50,13 +50,18 @@ struct DynamicMemoryLabTests {
     @Test("Hot-added memory shrinks, post-copy keeps the guest small, and a migration resumes a paused guest", .timeLimit(.minutes(20)))
     func hotAddAndPostCopy() async throws {
         let (n1, n2, stage) = (ClusterStage.n1, ClusterStage.n2, try await limitedStage())
+        let (source, destination) = (
+            try await createFixedVM(8, memoryMiB: 1_540, in: stage), try await createFixedVM(9, memoryMiB: 1_400, in: stage)
+        )
+        try await destination.bring(to: n2)
         let vm = try await startDynamicVM(7, .normal, in: stage)
+        let bootMiB = try await guestMiB(of: vm, on: n1)
         try await vm.edit { $0.memoryMiB = 1_280 }
         try await wait(for: vm) { $0.dynamicMemory?.assignedMiB == 1_280 && $0.startupMemoryMiB == 1_280 }
         _ = try await vm.run("for f in /sys/devices/system/memory/*/online; do echo 1 >$f; done", on: n1)
-        #expect(try await guestMiB(of: vm, on: n1) > 1_200)
-        let fixed = try await createFixedVM(8, memoryMiB: 1_400, in: stage)
-        try await fixed.bring(to: n2)
+        #expect(try await guestMiB(of: vm, on: n1) == bootMiB + 256)
+        try await source.bring(to: n1)
+        try await wait(for: vm) { ($0.dynamicMemory?.assignedMiB ?? .max) < 477 }
 
         // The guest writes faster than the link sends, so only post-copy can finish the migration.
         let checksum = try await vm.run("dd if=/dev/urandom of=/a bs=1M count=24 2>/dev/null; md5sum /a", on: n1)
@@ -81,11 +86,12 @@ struct DynamicMemoryLabTests {
         }
         #expect(try await guestMiB(of: vm, on: n2) < 700)
 
-        try await overrun(vm, mebibytes: 1_000, on: n2)
+        try await source.delete()
+        try await overrun(vm, on: n2)
         try await vm.migrate(to: n1)
         try await wait(for: vm) { $0.owner == n1 && $0.state == .running && $0.dynamicMemory?.isPaused == false }
         #expect(try await vm.run("md5sum /a", on: n1) == checksum)
-        for vm in [vm, fixed] { try await vm.delete() }
+        for vm in [vm, destination] { try await vm.delete() }
     }
 
     @Test("A VM migrates and fails over to a node that lacks its maximum", .timeLimit(.minutes(20)))
@@ -139,8 +145,8 @@ struct DynamicMemoryLabTests {
     }
 
     /// Unloads the balloon driver and fills the memory, until the node pauses the guest and the log has no startup size.
-    private func overrun(_ vm: GuestMachine, mebibytes: Int = 850, on node: NodeName) async throws {
-        let fill = "rmmod virtio_balloon; mkdir /t; mount -t tmpfs -o size=1g t /t; dd if=/dev/zero of=/t/x bs=1M count=\(mebibytes)"
+    private func overrun(_ vm: GuestMachine, on node: NodeName) async throws {
+        let fill = "rmmod virtio_balloon; mkdir /t; mount -t tmpfs -o size=1g t /t; dd if=/dev/zero of=/t/x bs=1M count=850"
         _ = try await vm.run("(sleep 2; \(fill)) >/dev/null 2>&1 &", on: node)
         try await wait(for: vm, on: node) {
             $0.state == .paused && $0.dynamicMemory?.isPaused == true && $0.startupMemoryMiB == $0.machine.definition.memoryMiB
