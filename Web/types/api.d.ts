@@ -11,7 +11,7 @@ interface AccessTokenReply {
 interface Acknowledgment {
   acknowledgedAt: number  // When the warning was acknowledged, in milliseconds since 1970.
   id: string  // The ID of the warning.
-  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica' | 'firewall'  // What the warning affects.
+  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica' | 'firewall' | 'memory' | 'device'  // What the warning affects.
   message: string  // The text of the warning.
   node?: string  // The node that the warning is about.
   reason: string  // Why the user accepts the warning.
@@ -30,7 +30,7 @@ type AdapterModel = 'virtio' | 'e1000e' | 'vmxnet3' | 'e1000'
 interface ApplyReport {
   notices: string[]  // Follow-up work for the user, such as pending restarts.
   remoteVMs?: Record<string, string>  // Site of each VM that was skipped because another site owns it, by VM name.
-  steps: ({ action: 'create' | 'update' | 'start' | 'stop' | 'restart' | 'delete', after?: string, before?: string, changes: string[], error?: string, kind: 'vm' | 'network' | 'backup-plan' | 'rule-set', name: string, outcome: 'planned' | 'done' | 'failed' | 'skipped', source?: string, summary: string })[]  // The steps in the order of execution. Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step fails.
+  steps: ({ action: 'create' | 'update' | 'start' | 'stop' | 'restart' | 'delete', after?: string, before?: string, changes: string[], error?: string, kind: 'vm' | 'network' | 'backup-plan' | 'rule-set' | 'device-mapping', name: string, outcome: 'planned' | 'done' | 'failed' | 'skipped', source?: string, summary: string })[]  // The steps in the order of execution. Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step fails.
 }
 
 interface AuditReport {
@@ -282,6 +282,34 @@ interface DestinationPlan {
   refusal?: string  // Why no estimate is available.
 }
 
+interface DeviceEntry {
+  address: string  // One PCI function (0000:01:00.1), all functions of a PCI device (0000:01:00), a USB port (1-2.3), or serial:TEXT for USB.
+  identity?: DeviceIdentity  // The device that was at the address when it was mapped. The node sets it, and compares it before each start.
+  node: string  // Node that has the device.
+}
+
+interface DeviceIdentity {
+  classCode: number  // Class, subclass and programming interface or protocol, one byte each, such as 0x010802 for NVMe.
+  product: number  // Product or device ID.
+  vendor: number  // Vendor ID.
+}
+
+interface DeviceMapping {
+  allowsReplicatedVMs?: boolean  // Whether VMs that are replicated between sites can use the devices.
+  description?: string  // Purpose of the mapping, in one line.
+  entries: DeviceEntry[]  // The devices.
+  kind: 'disk' | 'adapter'  // Bus of the devices.
+  name: string  // Name of the mapping.
+  needsPowerFencing?: boolean  // Whether a VM with such a device fails over only after its host was powered off or reset. Always true for storage adapters.
+}
+
+interface DeviceMappingStatus {
+  entries: ({ entry: DeviceEntry, fault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }, vm?: string, warnings: string[] })[]  // State of each device, in the order of the mapping.
+  mapping: DeviceMapping  // The mapping.
+  revision: string  // Revision of the mapping, for the header Apus-Revision.
+  vms: string[]  // VMs that name the mapping, now or after their next start. Sorted by name.
+}
+
 interface DirectoryReport {
   lastCheck?: string  // When this node last checked the directory successfully. Absent if it has not done so with these settings.
   node: string  // Node that answered the request.
@@ -327,7 +355,7 @@ interface FailureForecast {
   failedNodes: string[]  // The nodes that are assumed to fail.
   hasQuorum: boolean  // Whether the remaining nodes would have quorum.
   isQuorumUnknown?: boolean  // True if hasQuorum is false only because a fact is unknown.
-  machines: ({ cause?: 'policy' | 'possible-owners' | 'incompatible' | 'capacity' | 'no-node' | 'storage' | 'network' | 'system-disk' | 'quorum' | 'fencing' | 'unknown', destination?: string, name: string, node: string, outcome: 'down' | 'unknown' | 'pauses' | 'restarts' | 'stays' | 'stopped', reason?: string })[]  // The effect on each VM, sorted by name.
+  machines: ({ cause?: 'policy' | 'possible-owners' | 'incompatible' | 'capacity' | 'device' | 'no-node' | 'storage' | 'network' | 'system-disk' | 'quorum' | 'fencing' | 'unknown', destination?: string, name: string, node: string, outcome: 'down' | 'unknown' | 'pauses' | 'restarts' | 'stays' | 'stopped', reason?: string })[]  // The effect on each VM, sorted by name.
   summary: string  // The effect on the cluster. It names no VMs.
 }
 
@@ -414,6 +442,21 @@ interface GuestInfo {
 
 interface GuestPasswordHash {
   passwordHash: string  // A salted hash in crypt(5) format, for `cloudInit.passwordHash`.
+}
+
+interface HostDevice {
+  address: string  // PCI address, such as 0000:01:00.1, or USB port, such as 1-2.3.
+  canReset: boolean  // Whether the kernel can reset a PCI function.
+  driver?: string  // Kernel driver that is bound to the device.
+  entryAddress?: string  // Address to use in a mapping. It selects all functions of a PCI device if they share an IOMMU group.
+  hostUses: string[]  // Why the host needs the device, as clauses such as `sda1 is mounted on /`. A device with such a use cannot be mapped.
+  identity: DeviceIdentity  // Vendor, product and class.
+  iommuGroup?: number  // IOMMU group of a PCI function. Absent if the host has no active IOMMU.
+  isBootDisplay: boolean  // Whether the host's firmware uses the device as its display.
+  kind: 'disk' | 'adapter'  // Bus of the device.
+  name?: string  // Product name, if the host knows it.
+  refusal?: string  // Why the device cannot be mapped, and what to do. Absent if it can be mapped.
+  serial?: string  // Serial number of a USB device.
 }
 
 interface HostEvidence {
@@ -642,6 +685,7 @@ interface NodeDevices {
   disks?: NodeDisk[]  // Disks of the host's kernel. Absent if they cannot be listed.
   interfaces?: NodeInterface[]  // Network interfaces, without the loopback interface and the taps of VMs. Absent if they cannot be listed.
   node: string  // The node on this host.
+  passthrough?: HostDevice[]  // PCI functions and USB devices. Absent if they cannot be listed.
   problem?: string  // Why the interfaces or the disks cannot be listed.
 }
 
@@ -665,12 +709,13 @@ interface NodeFacts {
   bridgeFaults?: Record<string, { kind: 'down' | 'detached' | 'blocked' | 'no-uplink', uplink?: string }>  // Bridges that are down or have no forwarding uplink, by name. A routed or host-only bridge has no uplink. Absent from older versions.
   bridges: string[]
   certificateWarning?: string  // The warning about a console certificate that expires soon. Absent for none.
-  condition?: { facilityFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, fenceDevices: Record<string, boolean>, firewallFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], missingFiles?: string[], repositoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, shareFaults?: Record<string, string>, storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string, osdFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }, writeFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' } })[] }  // The state of its storage, links and fencing. Absent outside a cluster and from an older version.
+  condition?: { deviceFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, facilityFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, fenceDevices: Record<string, boolean>, firewallFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], memoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, missingFiles?: string[], repositoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, shareFaults?: Record<string, string>, storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string, osdFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }, writeFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' } })[] }  // The state of its storage, links and fencing. Absent outside a cluster and from an older version.
   cpuAddressBits?: number  // Width of the host's physical addresses.
   cpuFeatures?: string[]  // CPU features that are available to guests on this node, by their QEMU names. Absent from older versions.
   cpuModels: string[]  // CPU models that the node's QEMU can run with this accelerator.
   cpuVendor?: string  // GenuineIntel or AuthenticAMD.
   disks: string[]  // Shared disks that the node is connected to.
+  freeDevices?: Record<string, number>  // Number of usable devices that no VM holds, by device mapping. Absent if the node has no mapped devices.
   isCompared?: boolean  // Whether the VMs running on the node have been reconciled with the cluster configuration. Absent from older versions.
   isQuarantined?: boolean  // True if the node is the last choice for a VM. Placement sets it from the configuration, and nodes do not report it.
   layouts?: number[]  // Device layouts that the node supports. Absent if it supports only layout 1.
@@ -678,6 +723,7 @@ interface NodeFacts {
   machinesRunning: number
   memoryAvailableMiB: number  // Memory available for a new VM. Excludes a host reserve and committed memory that VMs have not used yet.
   memoryPromisedMiB?: number  // Memory committed to the running VMs, including QEMU overhead. Absent from older versions.
+  memoryReclaimableMiB?: number  // Memory that the node can reclaim from VMs with dynamic memory, in addition to `memoryAvailableMiB`. Absent without such VMs.
   memoryTotalMiB: number
   missingPackages?: ('ovmf' | 'swtpm')[]  // Debian packages that some types of VMs need and that are not installed on the node. Absent from older versions.
   networks?: Record<string, NetworkReach>  // Status of the VM networks on the node, by network name. Absent from older versions.
@@ -751,7 +797,7 @@ interface ProtectionProblem {
   canAcknowledge?: boolean  // Whether an administrator can acknowledge the problem. True only if it and all of its effects are warnings.
   causedBy?: string  // The ID of the problem that causes this one. Absent if this problem is a cause.
   id?: string  // Identifies the problem until its text or its effects change. Absent for an effect of another problem.
-  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica' | 'firewall'
+  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica' | 'firewall' | 'memory' | 'device'
   machines: string[]  // The affected VMs.
   message: string
   node?: string  // The node that the problem is about.
@@ -1043,6 +1089,7 @@ interface SnapshotEstimate {
 }
 
 interface StartOutlook {
+  notes?: string[]  // Limits that the VM has because of its PCI and USB devices. Absent without such devices.
   warning?: string  // Why no node can start the VM, and what to do. Absent if a node can start it.
 }
 
@@ -1097,15 +1144,20 @@ interface VMDefinition {
   machineType: string  // Versioned QEMU machine type: pc-q35-VERSION or pc-i440fx-VERSION.
   maxMemoryMiB?: number  // Size up to which memory can be added while the VM runs.
   maxVCPUs?: number  // Number up to which vCPUs can be added while the VM runs.
-  memoryMiB: number  // Memory size.
+  memoryMiB: number  // Memory size. With minMemory, it is the most that the guest can use.
+  memoryPriority?: Priority  // Which VMs keep their memory when a node lacks it. It has no effect without minMemory. Default: normal.
+  minMemoryMiB?: number  // Enables dynamic memory: a node that lacks memory can shrink the guest to this size. Adding or removing it needs a restart.
   name: string  // Name of the VM: lowercase letters, digits and hyphens.
   onCrash: 'restart' | 'stop'  // Action when the guest hangs, QEMU exits unexpectedly or the node fails.
+  pciDevices?: string[]  // Device mappings for PCI passthrough, at most 8. Repeat a name for another device. The VM cannot migrate while it runs.
   pciLayout?: 'bridge' | 'root-ports'  // PCI layout of a Q35 VM. bridge shortens the pause of a migration. A change can rename the guest's network interfaces. Default: bridge for a new VM; an existing VM keeps its layout, which is root-ports if it has no value.
   resetsConnections?: boolean  // Whether the guest's TCP connections are reset after a failover, so that clients do not hang. Default: true.
   secureBoot?: boolean  // Whether UEFI enforces Secure Boot. Have the BitLocker recovery key ready before a change. Default: true for Windows with UEFI, otherwise false.
   secureBootKeys?: '2023'  // Keys that Secure Boot trusts in addition to Microsoft's 2011 keys. Have the BitLocker recovery key ready before a change. Default: 2023 for a new VM; an existing VM keeps its keys.
   tags?: string[]  // Tags for finding VMs. Not case-sensitive.
   tpm?: boolean  // Whether a UEFI VM has a TPM 2.0. Have the BitLocker recovery key ready before a change. Default: true for Windows with UEFI, otherwise false.
+  usb?: boolean  // Whether the VM always has a USB controller, so that USB devices can be added while it runs. Windows guests always have one. Default: false.
+  usbDevices?: string[]  // Device mappings for USB passthrough, at most 3. Repeat a name for another device. The VM cannot migrate while it has one.
   vcpus: number  // Number of vCPUs, as cores of one socket.
   vnc: boolean  // Whether the VM has a display.
 }
@@ -1167,6 +1219,8 @@ interface VMSettingTable {
 
 interface VMStatus {
   backedUpAt?: string  // Point in time of the newest backup that a backup plan created.
+  devices?: { address: string, isPresent: boolean, mapping: string }[]  // PCI and USB devices that the running VM holds. Absent for none.
+  dynamicMemory?: { assignedMiB: number, balloon: 'untested' | 'working' | 'failed', demandMiB?: number, isPaused: boolean, problem?: string, residentMiB: number }  // Memory of a running VM that has a minimum. Otherwise absent.
   epoch: number  // Counter of ownership changes.
   failoverSource?: string  // Failed node from which the VM is failing over. Absent once the guest runs.
   generationID?: string  // VM generation ID. It changes when the VM is rolled back or copied. Absent if the guest has no such device.
@@ -1186,6 +1240,7 @@ interface VMStatus {
   qemu?: { hasSharedMemory: boolean, isOutdated: boolean, version: string }  // The QEMU process of the VM. Absent if the VM has none, and from older versions.
   replication?: { isLate: boolean, isStale?: boolean, role: ReplicationRole, site: string }  // Role in replication. Absent if the VM has no counterpart at another site.
   savedAt?: string  // Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.
+  startupMemoryMiB?: number  // Smallest memory size with which the next start or failover can run a VM that has a minimum. Otherwise absent.
   state: VMRunState
   uncommittedFailover?: { isRestoring: boolean, point: string }  // Set until the failover to this site is committed.
 }
