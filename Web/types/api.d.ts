@@ -298,7 +298,7 @@ interface DeviceMapping {
   allowsReplicatedVMs?: boolean  // Whether VMs that are replicated between sites can use the devices.
   description?: string  // Purpose of the mapping, in one line.
   entries: DeviceEntry[]  // The devices.
-  kind: 'disk' | 'adapter'  // Bus of the devices.
+  kind: 'pci' | 'usb'  // Bus of the devices.
   name: string  // Name of the mapping.
   needsPowerFencing?: boolean  // Whether a VM with such a device fails over only after its host was powered off or reset. Always true for storage adapters.
 }
@@ -453,7 +453,7 @@ interface HostDevice {
   identity: DeviceIdentity  // Vendor, product and class.
   iommuGroup?: number  // IOMMU group of a PCI function. Absent if the host has no active IOMMU.
   isBootDisplay: boolean  // Whether the host's firmware uses the device as its display.
-  kind: 'disk' | 'adapter'  // Bus of the device.
+  kind: 'pci' | 'usb'  // Bus of the device.
   name?: string  // Product name, if the host knows it.
   refusal?: string  // Why the device cannot be mapped, and what to do. Absent if it can be mapped.
   serial?: string  // Serial number of a USB device.
