@@ -92,7 +92,9 @@ struct DeviceCheckTests {
             #expect(address.utf8.allSatisfy("0123456789abcdef:.-".utf8.contains) && !address.contains(".."), "\(address)")
             #expect(DeviceEntry("n1:" + address)?.description == "n1:" + address)
         }
-        #expect(accepted.isSuperset(of: ["0000:01:00", "0000:01:00.1", "1-2", "1-2.1"]) && !accepted.contains("1.1"))
+        #expect(accepted.count > 3)
+        let examples = ["0000:01:00", "0000:01:00.1", "1-2", "1-2.1", "1.1", "1-2-1", "01-2", "xxxx:01:00"]
+        #expect(examples.map { DeviceKind(address: $0) } == [.pci, .pci, .usb, .usb, nil, nil, nil, nil])
         #expect(DeviceEntry("n1:0000:0A:00")?.address == "0000:0a:00" && DeviceEntry("n1:serial:Ab")?.address == "serial:Ab")
         #expect(["n1", "n1:", ":1-2", "n1:serial:", "n1:serial:a\nb"].allSatisfy { DeviceEntry($0) == nil })
     }

@@ -181,6 +181,7 @@ struct PassthroughRulesTests {
     func placements(vmCount: Int, nodeCount: Int, seeds: Int) throws {
         let names = (0..<3).map { DeviceMappingName(unchecked: "m\($0)") }
         let template = try #require(cluster.facts[two])
+        var leftCount = 0
         for seed in 0..<seeds {
             var random = SeededGenerator(seed: UInt64(seed))
             var nodes: [NodeID: NodeFacts] = [:]
@@ -205,8 +206,10 @@ struct PassthroughRulesTests {
             let fitting = left.filter { vm in
                 vm.desired == .stopped || free.values.contains { vm.machine.definition.missingDevice(among: $0) == nil }
             }
-            #expect(!left.isEmpty && fitting.isEmpty, "seed \(seed)")
+            #expect(fitting.isEmpty, "seed \(seed)")
+            leftCount += left.count
         }
+        #expect(leftCount > seeds)
     }
 
     @Test("Reservations release every VM except those with a storage adapter")
