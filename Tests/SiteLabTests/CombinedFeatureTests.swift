@@ -22,9 +22,10 @@ struct CombinedFeatureTests {
             let guest = vm.guest
             try await vm.verify("start", on: "n1", at: hq)
 
-            // From here on, neither node has the maximum of the VM.
-            try await vm.fill("n2", at: hq)
+            // Neither the migration nor the failover finds a node with the VM's maximum. A migration leaves 128 MiB to the host.
+            try await vm.fill("n2", with: "neighbor", sparing: 160, at: hq)
             try await guest.withTCPConnection { try await hq.apus("vm migrate web1 --to n2") }
+            try await hq.apus("vm stop neighbor --force")
             try await vm.verify("migration", on: "n2", at: hq, hasBooted: false)
 
             try await hq.node("n2").powerOff()

@@ -21,7 +21,7 @@ struct CombinedGuest {
     private static let smallSizes = 512...544
 
     let guest: SiteGuest
-    /// The steps so far. Each has written 1 MiB to both disks.
+    /// The steps so far. Each has written 64 KiB to both disks.
     private var steps: [String] = []
     /// A journal record that the guest has reported as durable.
     private var durableRecord: UInt64 = 0
@@ -31,7 +31,7 @@ struct CombinedGuest {
         for node in lab.nodes { try await node.reconfigure { $0.replacing(/\}\s*$/, with: ", \"vmMemory\": \"\(nodeMiB) MiB\" }") } }
     }
 
-    /// The name of the VM that ``fill(_:at:)`` starts on a node.
+    /// The name of the VM that fills a node during its verification.
     static func filler(on node: String) -> String { "filler-\(node)" }
 
     /// Gives each site a key and the rule set, and starts the VM on n1 at `hq`. The rule set opens TCP, and an adapter rule opens UDP.
@@ -67,12 +67,13 @@ struct CombinedGuest {
     }
 
     /// Starts a VM that leaves the guest little more than its minimum on a node.
-    func fill(_ node: String, at site: TestSite) async throws {
-        let name = Self.filler(on: node)
+    ///
+    /// - Parameter spareMiB: Memory that remains free in addition.
+    func fill(_ node: String, with name: String, sparing spareMiB: Int = 0, at site: TestSite) async throws {
         if try await site.status(of: VMName(name)) == nil {
             let definition = try await site.client().machine(guest.name).machine.definition
-            let freeMiB = Self.nodeMiB - definition.committedMiB(assignedMiB: Self.smallSizes.upperBound - 8)
-            try await createIdleVM(name, committing: freeMiB, on: node, at: site)
+            let sizeMiB = Self.nodeMiB - spareMiB - definition.committedMiB(assignedMiB: Self.smallSizes.upperBound - 8)
+            try await createIdleVM(name, committing: sizeMiB, on: node, at: site)
         }
         if try await site.status(of: VMName(name))?.state != .running { try await site.apus("vm start \(name) --on \(node)") }
     }
@@ -87,7 +88,7 @@ struct CombinedGuest {
     private func verifyMemory(on node: String, at site: TestSite) async throws {
         // The cluster knows the startup size only after the balloon has passed its test.
         try await wait(at: site) { $0.dynamicMemory?.balloon == .working && ($0.startupMemoryMiB ?? .max) < Self.maximumMiB }
-        try await fill(node, at: site)
+        try await fill(node, with: Self.filler(on: node), at: site)
         try await wait(at: site) { status in
             guard let memory = status.dynamicMemory else { return false }
             return memory.balloon == .working && Self.smallSizes.contains(memory.assignedMiB)
@@ -130,12 +131,12 @@ struct CombinedGuest {
 
     private mutating func verifyData(adding step: String, at site: TestSite) async throws {
         func forEachDisk(_ index: Int, _ step: String, _ command: String) -> String {
-            "yes \(step)\(Self.marker) | head -c 1048576 >/data; at=\(8 + index); f() { \(command); }; f /dev/vda && f /dev/vdb"
+            "yes \(step)\(Self.marker) | head -c 65536 >/data; at=\(128 + index); f() { \(command); }; f /dev/vda && f /dev/vdb"
         }
-        try await guest.run(forEachDisk(steps.count, step, "dd if=/data of=$1 bs=1M seek=$at conv=fsync"), at: site)
+        try await guest.run(forEachDisk(steps.count, step, "dd if=/data of=$1 bs=65536 seek=$at conv=fsync"), at: site)
         steps.append(step)
         for (index, step) in steps.enumerated() {
-            try await guest.run(forEachDisk(index, step, "dd if=$1 bs=1M skip=$at count=1 iflag=direct | cmp - /data"), at: site)
+            try await guest.run(forEachDisk(index, step, "dd if=$1 bs=65536 skip=$at count=1 iflag=direct | cmp - /data"), at: site)
         }
         for site in guest.sites.all { #expect(try await !site.volumeContains(Self.marker), "\(site.name) after the \(step)") }
     }
