@@ -17,7 +17,7 @@ struct PlanTests {
 
     /// Not in `fields.yaml`, because its lab has no host devices.
     private static let passthrough = [
-        "{kind: device-mapping, name: gpu, description: 'Büro: A', devices: ['N2:0000:0A:00', 'n1:0000:01:00.1'], powerFencing: true}",
+        "{kind: device-mapping, name: gpu, description: 'Büro: A', devices: ['n2:0000:0A:00', 'n1:0000:01:00.1'], powerFencing: true}",
         "{kind: device-mapping, name: key, devices: ['n1:serial:A, \"b\"', 'n2:1-2.3'], replicatedVMs: true}",
         "{kind: device-mapping, name: spare, type: usb}",
         "{name: ml, memory: 64M, pciDevices: [gpu, gpu], usbDevices: key, usb: true}",

@@ -6,6 +6,7 @@ import VMImport
 struct HostDeviceImportTests {
     private static let proxmox = "name: a\nmemory: 512\ncores: 1\nscsi0: s:a,size=1G\n"
     private static let vmware = """
+        config.version = "8"
         displayName = "a"
         memSize = "512"
         scsi0:0.present = "TRUE"
