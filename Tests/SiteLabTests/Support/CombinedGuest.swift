@@ -75,7 +75,13 @@ struct CombinedGuest {
             let sizeMiB = Self.nodeMiB - spareMiB - definition.committedMiB(assignedMiB: Self.smallSizes.upperBound - 8)
             try await createIdleVM(name, committing: sizeMiB, on: node, at: site)
         }
-        if try await site.status(of: VMName(name))?.state != .running { try await site.apus("vm start \(name) --on \(node)") }
+        let status = try await site.client().machine(VMName(name))
+        guard status.state != .running else { return }
+        // After a migration, the node can reclaim memory only when the guest has reported its statistics there.
+        try await requireEventually(within: 120, every: 500) {
+            try await site.client(node).facts().memoryCapacityMiB >= status.machine.definition.hostMemoryMiB
+        }
+        try await site.apus("vm start \(name) --on \(node)")
     }
 
     /// Whether the guest responds over a new TCP connection.
@@ -90,7 +96,7 @@ struct CombinedGuest {
         try await wait(at: site) { $0.dynamicMemory?.balloon == .working && ($0.startupMemoryMiB ?? .max) < Self.maximumMiB }
         try await fill(node, with: Self.filler(on: node), at: site)
         try await wait(at: site) { status in
-            guard let memory = status.dynamicMemory else { return false }
+            guard let memory = status.dynamicMemory, memory.demandMiB != nil else { return false }
             return memory.balloon == .working && Self.smallSizes.contains(memory.assignedMiB)
         }
 
