@@ -71,7 +71,7 @@ const Machines = ({ machines, cluster }) => together(
       h('th', { scope: 'row' }, h('a', { href: pageOf('machines', nameOf(machine)) }, nameOf(machine))),
       h('td', h(ConditionText, { is: machineCondition(machine) })),
       h('td', h(ProtectionCell, { protection: protectionOf(machine, cluster) })),
-      h('td.number.less', mebibytes(memoryOf([machine])))))))
+      h('td.number.less', mebibytes(memoryOf([machine]))))))))
 
 /** @param {{ name: string, load?: NodeLoad }} props */
 const Load = ({ name, load }) => load && together(
