@@ -61,7 +61,10 @@ const Entries = ({ status: { mapping, entries } }) => h('section',
         [...fault ? [`${entry.node} ${fault.problem}. ${fault.remedy}`] : [], ...warnings]
           .map(text => h('p.small.wrap', { key: text }, linked(text)))))))))
 
-/** What its host devices mean for a VM. @param {{ notes?: string[] }} props */
+/**
+ * What its host devices mean for a VM.
+ * @param {{ notes?: string[] }} props
+ */
 export const PassthroughNotes = ({ notes = [] }) => together(notes.map(note => h('p.small.quiet', { key: note }, linked(note))))
 
 /**
