@@ -14,8 +14,9 @@ struct PassthroughTests {
     func pages() async throws {
         try await ConsoleStage.withCluster(nodes: 2) { stage, browser in
             for node in stage.lab.nodes { try await node.installDevices() }
-            let (client, definition) = (stage.lab.nodes[0].client, VMDefinition.sample("ml"))
-            _ = try await client.createMachine(CreateMachineRequest(definition: definition))
+            let (client, name) = (stage.lab.nodes[0].client, VMName(unchecked: "ml"))
+            try await stage.machine("ml")
+            _ = try await client.call(Endpoints.stopMachine, name, body: .init(force: true))
             try await browser.look(.desk, .light)
             try await stage.visit("devices")
             try await browser.see("No device mappings are defined.")
@@ -27,7 +28,7 @@ struct PassthroughTests {
             try await browser.see("cannot be migrated")
             try await browser.click(.button, "Save")
             try await browser.see("Not assigned")
-            let source = try #require(await client.startMachine(definition.name).owner)
+            let source = try #require(await client.startMachine(name).owner)
             try await browser.see("0000:01:00.0")
             try await browser.checkLayout("passthrough-vm")
             try await stage.open("devices/gpu")
@@ -43,7 +44,7 @@ struct PassthroughTests {
             try await browser.see("--restart-vms")
             try await browser.click(.button, "Drain \(source)")
             try await requireEventually(within: 200, every: 500, "ml runs on the other node") {
-                let status = try await client.machine(definition.name)
+                let status = try await client.machine(name)
                 return status.state == .running && status.owner != source
             }
         }
