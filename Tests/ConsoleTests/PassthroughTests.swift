@@ -15,6 +15,7 @@ struct PassthroughTests {
         try await ConsoleStage.withCluster(nodes: 2) { stage, browser in
             for node in stage.lab.nodes { try await node.installDevices() }
             let (client, name) = (stage.lab.nodes[0].client, VMName(unchecked: "ml"))
+            try await MinimalGuest.build(stage.lab.tools).makeImage(at: stage.lab.nodes[0].stateFolder + "/guest.img")
             try await stage.machine("ml")
             _ = try await client.call(Endpoints.stopMachine, name, body: .init(force: true))
             try await browser.look(.desk, .light)
