@@ -164,7 +164,7 @@ boot() {
       words+=" intel_iommu=on iommu=pt"
       iommu=(-device "intel-iommu,intremap=on,caching-mode=on")
       # An NVMe disk that all nodes share, in its own IOMMU group. Two devices behind a bridge, which share a group. A USB disk.
-      device+=(-device "pcie-root-port,id=port,chassis=1,addr=0x10" -device "nvme,bus=port,drive=adapter,serial=adapter"
+      device+=(-device "pcie-root-port,id=slot1,chassis=1,addr=0x10" -device "nvme,bus=slot1,drive=adapter,serial=adapter"
         -drive "id=adapter,if=none,file=$state/adapter.lun,file.locking=off,format=raw,cache=unsafe"
         -device "pcie-pci-bridge,id=bridge,addr=0x11" -device "edu,bus=bridge,addr=1" -device "edu,bus=bridge,addr=2"
         -device "qemu-xhci,addr=0x12" -blockdev "node-name=usb,driver=file,filename=$state/$host.usb" -device "usb-storage,id=usb,drive=usb,port=1")
@@ -231,6 +231,7 @@ paths() {
     dmsetup status $disk | grep -oE " [0-9]+:[0-9]+ A " | wc -l
   done
   for disk in $(cd /sys/block; ls -d nvme*n* | grep -v c); do
+    ! grep -qs pcie /sys/block/$disk/device/transport || continue
     cat /sys/block/${disk%n*}c*n${disk##*n}/device/state | grep -c live
   done' 2>/dev/null | paste -sd ' '
 }
