@@ -37,39 +37,3 @@ extension VMDefinition {
             + " To restart it on another node, run `apus vm stop \(name)`, `apus vm move \(name)` and `apus vm start \(name)`."
     }
 }
-
-extension NodeFacts {
-    /// Why the free devices of this node do not suffice for a VM, as a predicate whose subject is the node; nil if they do.
-    public func deviceShortage(for definition: VMDefinition) -> String? {
-        definition.missingDevice(among: freeDevices ?? [:]).map {
-            "has \(freeDevices?[$0] ?? 0 > 0 ? "too few free devices" : "no free device") of mapping \($0)"
-        }
-    }
-}
-
-extension ClusterState {
-    /// Why the mappings do not let a VM start on any node; nil if they do.
-    ///
-    /// - Parameter isReplicated: Whether another site owns or has owned the VM, so that its administrators can have changed it.
-    public func deviceMappingProblem(of definition: VMDefinition, isReplicated: Bool) -> String? {
-        guard definition.hasHostDevices else { return nil }
-        for kind in DeviceKind.allCases {
-            for name in definition.hostDevices(kind) {
-                guard let mapping = deviceMappings?[name] else { return Self.unknownDeviceMapping(name) }
-                guard mapping.kind == kind else {
-                    return "Device mapping \(name) has \(mapping.kind.title) devices. List it in \(mapping.kind.rawValue)Devices."
-                }
-                if isReplicated, mapping.allowsReplicatedVMs != true {
-                    return "\(definition.name) is replicated, and device mapping \(name) does not allow replicated VMs. "
-                        + "See passthrough.md: Second site."
-                }
-            }
-        }
-        return nil
-    }
-
-    /// The error message for a device mapping that does not exist.
-    public static func unknownDeviceMapping(_ name: DeviceMappingName) -> String {
-        "Device mapping \(name) does not exist. See: apus device list"
-    }
-}
