@@ -40,6 +40,12 @@ struct DeviceCheckTests {
         #expect(check.fault == nil && check.warnings == [] && check.identity != nil)
     }
 
+    @Test("A controller that shares its slot with a bridge is not called a bridge")
+    func besideBridge() {
+        let devices = [Self.pci("00:1f.0", 0x06_0100, group: 1), Self.pci("00:1f.2", 0x01_0601, group: 1)]
+        #expect(DeviceCheck.annotating(devices, on: Self.node)[1].refusal?.hasPrefix("The function 0000:00:1f.0 is a bridge.") == true)
+    }
+
     @Test(
         "Each refusal names its cause",
         arguments: [

@@ -69,6 +69,13 @@ struct DeviceScannerTests {
         #expect(try tree.scan()[7].device.hostUses == ["/proc/self/mountinfo cannot be read"])
     }
 
+    @Test("A watchdog belongs to the host")
+    func watchdog() throws {
+        let tree = try DeviceTree()
+        try tree.add("watchdog", at: tree.addPCI("0000:00:03.0", group: 3) + "/watchdog/watchdog0")
+        #expect(try tree.scan().map(\.device.hostUses) == [["watchdog0 is a watchdog of the host"]])
+    }
+
     @Test("Every use of an interface is found")
     func interfaces() throws {
         let tree = try DeviceTree()

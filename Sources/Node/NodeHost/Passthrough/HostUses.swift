@@ -1,13 +1,14 @@
 import ClusterModel
 import Foundation
 
-/// Finds the disks and network interfaces of a device that the host needs. A fact that cannot be read counts as a use.
+/// Finds the disks, interfaces and watchdogs of a device that the host needs. A fact that cannot be read counts as a use.
 final class HostUses {
     private let root: String
     private let configuration: DeviceConfiguration
     private var problems: [String] = []
     private lazy var disks = members(of: "block").map { (name: $0.name, path: $0.path, parents: parents(ofDisk: $0.path)) }
     private lazy var interfaces = members(of: "net")
+    private lazy var watchdogs = members(of: "watchdog")
     private lazy var fibreChannelPorts = members(of: "fc_host")
     private lazy var mounts = table("/proc/self/mountinfo")
     // A kernel without swap support has no such file.
@@ -23,6 +24,8 @@ final class HostUses {
         var uses = ownDisks.compactMap { use(ofDisk: $0.name, at: $0.path) }
         if uses.isEmpty { uses = ownDisks.filter { isClaimed(disk: $0.name) }.map { "\($0.name) is in use by a file system or a program" } }
         uses += interfaces.filter { $0.path.hasPrefix(device + "/") }.compactMap { use(ofInterface: $0.name, at: $0.path) }
+        // A fence can rely on the watchdog.
+        uses += watchdogs.filter { $0.path.hasPrefix(device + "/") }.map { "\($0.name) is a watchdog of the host" }
         return uses + problems
     }
 

@@ -57,8 +57,8 @@ public struct DeviceCheck: Hashable, Sendable {
             if functions.count > 1 { return ("\(functions.count) devices have this serial number", "Map the USB port instead. \(scan)") }
             return first.identity.classCode >> 16 == 0x09 ? ("it is a hub", "Map the devices that are connected to it.") : nil
         }
-        if functions.contains(where: { $0.identity.classCode >> 16 == 0x06 }) {
-            return ("it is a bridge", "Select another device.")
+        if let bridge = functions.first(where: { $0.identity.classCode >> 16 == 0x06 }) {
+            return (functions.count == 1 ? "it is a bridge" : "the function \(bridge.address) is a bridge", "Select another device.")
         }
         let groups = functions.compactMap(\.iommuGroup)
         guard groups.count == functions.count else {
