@@ -11,6 +11,8 @@ package struct HostMemory {
     package var uncommitted: Int
     /// The part of ``uncommitted`` that the host really has. It is lower only with overcommit.
     package var spare: Int
+    /// The setting `vmMemory`.
+    package var limit: Int?
     /// What VMs with dynamic memory can return; nil without such VMs.
     package var reclaimable: Int?
 
@@ -40,7 +42,7 @@ package struct HostMemory {
         let host = try HostFacts.memoryMiB()
         let untouched = commitments.reduce(0) { $0 + max($1.mebibytes - Int(($1.process.flatMap(HostFacts.residentBytes) ?? 0) >> 20), 0) }
         let extra = host.total * (percent - MemoryPromise.usual) / 100
-        total = host.total
+        (total, self.limit) = (host.total, limit)
         let committed = commitments.reduce(0) { $0 + $1.mebibytes }
         let unused = host.available - Self.reserve(of: host.total)
         let remaining = min(unused - untouched + extra, limit.map { $0 - committed } ?? .max)

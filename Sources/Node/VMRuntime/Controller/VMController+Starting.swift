@@ -79,7 +79,7 @@ extension VMController {
             throw error(
                 .refused,
                 "\(node) has \(memory.capacity) MiB of memory free, but \(name) needs \(needed) MiB. Committed memory: "
-                    + "\(memory.promised) of \(memory.total) MiB.")
+                    + "\(memory.promised) of \(memory.limit ?? memory.total) MiB.")
         }
         let (name, requester, wasWanted) = (name, requester, stored.shouldRun)
         notes.startsInFlight += 1
