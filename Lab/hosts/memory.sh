@@ -1,6 +1,6 @@
 #!/bin/bash
-# memory.sh [PACKAGE.deb...] - tests the cgroup limits of dynamic memory on one emulated host with KVM. A guest that ignores its balloon must be
-# paused. Without apusd, the kernel must kill only that guest. It needs root and release packages. KEEP=1 keeps the host.
+# memory.sh [PACKAGE.deb...] - tests the cgroup limits of dynamic memory on one emulated host with KVM. The kernel must throttle a guest that
+# ignores its balloon, and apusd must pause it. It needs root and release packages. KEEP=1 keeps the host.
 # shellcheck source=Lab/hosts/kvm-common.sh
 . "$(dirname "$(realpath "$0")")/kvm-common.sh"
 export APUS_HOSTS_MEMORY=${APUS_HOSTS_MEMORY:-2560}
@@ -10,8 +10,9 @@ nodes=(n1)
 # has VM FIELD VALUE - whether a field of `apus vm show` has a value.
 has() { [ "$(vm_field "$1" "$2")" = "$3" ]; }
 is_shrunk() { has greedy balloon working && [ "$(vm_field greedy assignedMiB)" -lt 600 ]; }
+scope_of() { echo "/sys/fs/cgroup/apusvm.slice/apus-vm-greedy-$1.scope"; }
 has_ended() { on n1 20 "[ ! -e /proc/$1/exe ]"; }
-# overrun - unloads the balloon driver, and fills more memory than the guest has beside the other VM, but less than it gets alone.
+# overrun - unloads the balloon driver, and fills more memory than the guest has beside the other VM.
 overrun() {
   in_guest n1 greedy '(sleep 20; rmmod virtio_balloon; mkdir /t; mount -t tmpfs -o size=1g t /t; dd if=/dev/zero of=/t/x bs=1M count=600) >/dev/null 2>&1 &'
 }
@@ -41,7 +42,7 @@ step "the node reclaims memory, and the kernel has the limits"
 on n1 120 "echo 'vmMemory: 1000 MiB' >>/etc/apus/node.yaml && systemctl restart apusd" || die "cannot limit the node"
 eventually 300 "the guest shrinks" is_shrunk
 pid=$(vm_field greedy processID)
-limit=$(on n1 60 "cat /sys/fs/cgroup/apusvm.slice/apus-vm-greedy-$pid.scope/memory.max")
+limit=$(on n1 60 "cat $(scope_of "$pid")/memory.max")
 if [[ ! $limit =~ ^[0-9]+$ ]] || ((limit > 1000 << 20)); then die "memory.max is $limit"; fi
 on n1 60 "grep -E 'THP_enabled:\s+0' /proc/$pid/status" || die "QEMU can use transparent huge pages"
 
@@ -51,22 +52,18 @@ eventually 60 "the node notices the reset" has greedy balloon untested
 eventually 400 "the balloon works again" is_shrunk
 check_host
 
-step "without apusd, the kernel kills only the guest that ignores its balloon"
+step "without apusd, the kernel throttles the guest that ignores its balloon"
 pid=$(vm_field greedy processID)
 on n1 120 "systemctl stop apusd" || die "cannot stop apusd"
 overrun
-eventually 900 "the kernel kills the guest" has_ended "$pid"
-on n1 60 "dmesg | grep 'constraint=CONSTRAINT_MEMCG.*apus-vm-greedy-$pid'" || die "the guest did not end at its limit"
+eventually 300 "the kernel throttles the guest" on n1 20 "grep -E '^high [0-9]{4}' $(scope_of "$pid")/memory.events"
 check_host
 
 step "apusd pauses that guest, and resumes it when memory is free"
 on n1 120 "systemctl start apusd" || die "cannot start apusd"
-eventually 600 "the guest restarts below its maximum" is_shrunk
-pid=$(vm_field greedy processID)
-overrun
-eventually 600 "the guest is paused" has greedy isPaused true
+eventually 300 "the guest is paused" has greedy isPaused true
 check_host
-on n1 120 "apus vm stop other --force" || die "cannot stop the other VM"
+on n1 120 "sed -i '/^vmMemory:/d' /etc/apus/node.yaml && systemctl restart apusd" || die "cannot remove the limit of the node"
 eventually 300 "the guest resumes" has greedy isPaused false
 ! has_ended "$pid" || die "the guest was killed"
 
