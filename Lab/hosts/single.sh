@@ -22,8 +22,7 @@ prints() {
   [[ $status == 0 && $output == *$1* ]]
 }
 network() { on n1 60 "ip -brief link; ip -brief -4 address; ip route"; }
-boot_id() { on n1 20 "cat /proc/sys/kernel/random/boot_id"; }
-has_rebooted() { local id; id=$(boot_id) && [ "$id" != "$1" ]; }
+has_rebooted() { local id; id=$(boot_id n1) && [ "$id" != "$1" ]; }
 
 # has_device VM - whether the QEMU of a VM has a block device open.
 has_device() {
@@ -81,7 +80,7 @@ has_device thin || die "QEMU does not use the direct path"
 on n1 300 "apus vm stop thin --force && apus vm delete thin --yes --purge" || die "cannot delete the VM"
 
 step "rebooting"
-before=$(boot_id)
+before=$(boot_id n1)
 # The reboot can close the connection before the command returns.
 on n1 60 "systemctl reboot" || :
 eventually 600 "the host reboots" has_rebooted "$before"
