@@ -56,7 +56,7 @@ struct SettingCatalog {
         }
         let hostDevice = #/(?:^|/)(?:hostpci\d*|usb\d+|hostdev|pciPassthru\d+|usb\.autoConnect)\b/#.ignoresCase().wordBoundaryKind(.simple)
         if found.contains(where: { $0.entry.category == .unsupported && $0.key.contains(hostDevice) }) {
-            let advice = "To pass a device through, map it with `apus device add`, and set pciDevices or usbDevices of the VM."
+            let advice = "Map each device, as in `apus device add gpu n1:0000:01:00`. Then set pciDevices or usbDevices of the VM."
             findings.append(ImportFinding(.dropped, "The PCI and USB devices of the source host are not assigned. \(advice)"))
         }
         return findings
