@@ -34,6 +34,8 @@ struct ConsoleCoverageTests {
         "share remove": "All nodes unmount the share",
         "network list": "VM networks", "network show": "VM networks",
         "network add": "Create network…", "network set": "Edit network…", "network remove": "Remove network…",
+        "device scan": "Devices of the nodes", "device list": "Device mappings", "device show": "Devices of ${mapping.name}",
+        "device add": "Create device mapping…", "device set": "Edit device mapping…", "device remove": "Remove device mapping…",
         "firewall list": "Rule sets filter", "firewall show": "Rules of", "firewall add": "Create rule set…",
         "firewall set": "Edit rule set…", "firewall remove": "Remove rule set…", "vm firewall show": "tracked connection",
         "vm firewall add": "Edit firewall…", "vm firewall remove": "Edit firewall…", "vm firewall trace": "Trace a packet",

@@ -134,6 +134,7 @@ struct MetricsTests {
         guest.memory = GuestMemoryUsage(usedBytes: 1, totalBytes: 2)
         guest.fileSystems = [GuestFileSystem(mountPoint: "/", type: "ext4", usedBytes: 1, totalBytes: 2)]
         metrics.machines[0].guest = guest
+        metrics.machines[0].dynamicMemory = DynamicMemoryStatus(assignedMiB: 2, residentMiB: 2, demandMiB: 1, balloon: .working)
         let machine = Measured.machine("web", UsageCounts.Figure.allCases.map { ($0, "all", 1) })
         metrics.load = LoadAccount(of: Measured.node, Measured.sample(after: 0, [machine]))
         return Set(try MetricsReader(metrics.page.text).kinds.keys)
