@@ -16,7 +16,7 @@ Test-Case 'A pipeline creates, changes, moves and deletes VMs' {
     Set-ApusVM ps2 -MemoryStartupBytes 256MB -MemoryMinimumBytes 128MB -MemoryPriority Low
     Assert-Failure invalid 'minMemory' { Set-ApusVM ps2 -MemoryStartupBytes 64MB }
     Set-ApusVM ps2 -MemoryStartupBytes 64MB -MemoryMinimumBytes 0 -MemoryPriority Normal
-    Assert-Failure invalid 'limit of 3' { Set-ApusVM ps2 -UsbDevice key, key, key, key }
+    Assert-Failure invalid 'mapping key does not exist' { Set-ApusVM ps2 -UsbDevice key, key }
     Set-ApusVM ps2 -PciDevice @() -UsbDevice @()
 
     Remove-ApusVM ps? -WhatIf
