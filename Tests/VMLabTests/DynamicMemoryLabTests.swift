@@ -47,19 +47,29 @@ struct DynamicMemoryLabTests {
         for vm in [low, high, fixed] { try await vm.delete() }
     }
 
-    @Test("Hot-added memory shrinks, post-copy keeps the guest small, and a migration resumes a paused guest", .timeLimit(.minutes(20)))
-    func hotAddAndPostCopy() async throws {
+    @Test("Hot-added memory shrinks", .timeLimit(.minutes(20)))
+    func hotAdd() async throws {
+        let (n1, stage) = (ClusterStage.n1, try await limitedStage())
+        let fixed = try await createFixedVM(10, memoryMiB: 1_540, in: stage)
+        let vm = try await startDynamicVM(11, .normal, maxMemoryMiB: 2_048, in: stage)
+        let bootMiB = try await guestMiB(of: vm, on: n1)
+        try await vm.edit { $0.memoryMiB = 1_280 }
+        try await wait(for: vm) { $0.dynamicMemory?.assignedMiB == 1_280 && $0.startupMemoryMiB == 1_280 }
+        _ = try await vm.run("for f in /sys/devices/system/memory/*/online; do echo 1 >$f; done", on: n1)
+        #expect(try await guestMiB(of: vm, on: n1) == bootMiB + 256)
+        try await fixed.bring(to: n1)
+        try await wait(for: vm) { ($0.dynamicMemory?.assignedMiB ?? .max) < 477 }
+        for vm in [vm, fixed] { try await vm.delete() }
+    }
+
+    @Test("Post-copy keeps the guest small, and a migration resumes a paused guest", .timeLimit(.minutes(20)))
+    func postCopy() async throws {
         let (n1, n2, stage) = (ClusterStage.n1, ClusterStage.n2, try await limitedStage())
         let (source, destination) = (
             try await createFixedVM(8, memoryMiB: 1_540, in: stage), try await createFixedVM(9, memoryMiB: 1_400, in: stage)
         )
         try await destination.bring(to: n2)
         let vm = try await startDynamicVM(7, .normal, in: stage)
-        let bootMiB = try await guestMiB(of: vm, on: n1)
-        try await vm.edit { $0.memoryMiB = 1_280 }
-        try await wait(for: vm) { $0.dynamicMemory?.assignedMiB == 1_280 && $0.startupMemoryMiB == 1_280 }
-        _ = try await vm.run("for f in /sys/devices/system/memory/*/online; do echo 1 >$f; done", on: n1)
-        #expect(try await guestMiB(of: vm, on: n1) == bootMiB + 256)
         try await source.bring(to: n1)
         try await wait(for: vm) { ($0.dynamicMemory?.assignedMiB ?? .max) < 477 }
 
@@ -125,11 +135,15 @@ struct DynamicMemoryLabTests {
     }
 
     /// Starts a Linux guest with 256 MiB to 1 GiB on n1, and waits until the log has its startup size.
-    private func startDynamicVM(_ number: Int, _ priority: MachinePolicy.Priority, in stage: ClusterStage) async throws -> GuestMachine {
+    ///
+    /// - Parameter maxMemoryMiB: The limit for hot-add.
+    private func startDynamicVM(
+        _ number: Int, _ priority: MachinePolicy.Priority, maxMemoryMiB: Int? = nil, in stage: ClusterStage
+    ) async throws -> GuestMachine {
         let vm = GuestMachine(stage, number: number, guest: .linux)
         try await vm.create(bootsFromDisk: false)
         try await vm.edit {
-            ($0.memoryMiB, $0.minMemoryMiB, $0.maxMemoryMiB) = (1_024, 256, 2_048)
+            ($0.memoryMiB, $0.minMemoryMiB, $0.maxMemoryMiB) = (1_024, 256, maxMemoryMiB)
             $0.memoryPriority = priority == .normal ? nil : priority
         }
         try await vm.bring(to: ClusterStage.n1)
