@@ -66,7 +66,7 @@ struct DynamicMemoryLabTests {
     func postCopy() async throws {
         let (n1, n2, stage) = (ClusterStage.n1, ClusterStage.n2, try await limitedStage())
         let (source, destination) = (
-            try await createFixedVM(8, memoryMiB: 1_540, in: stage), try await createFixedVM(9, memoryMiB: 1_400, in: stage)
+            try await createFixedVM(8, memoryMiB: 1_540, in: stage), try await createFixedVM(9, memoryMiB: 1_500, in: stage)
         )
         try await destination.bring(to: n2)
         let vm = try await startDynamicVM(7, .normal, in: stage)
@@ -97,7 +97,8 @@ struct DynamicMemoryLabTests {
         #expect(try await guestMiB(of: vm, on: n2) < 700)
 
         try await source.delete()
-        try await overrun(vm, on: n2)
+        // The guest also holds the two files, and must not run out of memory itself.
+        try await overrun(vm, on: n2, fillMiB: 780)
         try await vm.migrate(to: n1)
         try await wait(for: vm) { $0.owner == n1 && $0.state == .running && $0.dynamicMemory?.isPaused == false }
         #expect(try await vm.run("md5sum /a", on: n1) == checksum)
@@ -159,8 +160,8 @@ struct DynamicMemoryLabTests {
     }
 
     /// Unloads the balloon driver and fills the memory, until the node pauses the guest and the log has no startup size.
-    private func overrun(_ vm: GuestMachine, on node: NodeName) async throws {
-        let fill = "rmmod virtio_balloon; mkdir /t; mount -t tmpfs -o size=1g t /t; dd if=/dev/zero of=/t/x bs=1M count=850"
+    private func overrun(_ vm: GuestMachine, on node: NodeName, fillMiB: Int = 850) async throws {
+        let fill = "rmmod virtio_balloon; mkdir /t; mount -t tmpfs -o size=1g t /t; dd if=/dev/zero of=/t/x bs=1M count=\(fillMiB)"
         _ = try await vm.run("(sleep 2; \(fill)) >/dev/null 2>&1 &", on: node)
         try await wait(for: vm, on: node) {
             $0.state == .paused && $0.dynamicMemory?.isPaused == true && $0.startupMemoryMiB == $0.machine.definition.memoryMiB
