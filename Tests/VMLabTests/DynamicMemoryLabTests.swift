@@ -149,6 +149,10 @@ struct DynamicMemoryLabTests {
         }
         try await vm.bring(to: ClusterStage.n1)
         try await wait(for: vm) { $0.dynamicMemory?.balloon == .working && ($0.startupMemoryMiB ?? .max) < 1_024 }
+        // The node counts the guest's memory as reclaimable only from a later measurement on.
+        try await requireEventually(within: 60, every: 500, "n1 reports no reclaimable memory.") {
+            try await vm.client(ClusterStage.n1).facts().memoryReclaimableMiB ?? 0 > 0
+        }
         return vm
     }
 
