@@ -45,6 +45,7 @@ let package = Package(
     products: [
         .executable(name: "apus", targets: ["apus"]),
         .executable(name: "apusd", targets: ["apusd"]),
+        .executable(name: "apus-checkpoint", targets: ["apus-checkpoint"]),
         .executable(name: "apus-diskd", targets: ["apus-diskd"]),
         .executable(name: "apus-heartbeat", targets: ["apus-heartbeat"]),
         .executable(name: "apus-relay", targets: ["apus-relay"]),
@@ -76,6 +77,7 @@ let package = Package(
         library("Rules/ClusterModel"),
         library("Rules/ClusterRules", ["ClusterModel"]),
         library("Rules/ApplyRules", ["ClusterModel", "ClusterRules"]),
+        library("Rules/CheckpointRules"),
         library("Rules/MachineRules", ["ClusterModel"]),
         library("Rules/MigrationRules", ["ClusterModel", "MachineRules"]),
         library("Rules/ReservationRules"),
@@ -158,6 +160,8 @@ let package = Package(
         library("Clients/Watchdog", ["Corosync"]),
         // What the node service and apus-diskd say to each other.
         library("Clients/DataPath", ["ClusterModel", "DurableFiles", "Executors", "SCSI", "UnixSockets"]),
+        // The checkpoints of a fault-tolerant VM: QEMU's stream, the link between two relays, and their control protocol.
+        library("Clients/Checkpoints", ["ClusterModel", "Executors", "UnixSockets"]),
         library("Clients/SharedDisks", ["ClusterModel", "CZlib", "DurableFiles", "Executors", "SCSI", crypto]),
         library("Clients/ClusterStore", ["ClusterModel", "DurableFiles", "Executors", grdb]),
         library("Clients/SwitchoverFrames", ["CPacketSocket", "ClusterModel", "Executors"]),
@@ -201,6 +205,9 @@ let package = Package(
 
         // The process that carries a machine's memory to another node. It decides nothing, and outlives the node service.
         library("Node/MemoryRelay", ["COpenSSL", "UnixSockets"]),
+
+        // The process that holds the output of a fault-tolerant VM until its standby has the checkpoint. It outlives the node service.
+        library("Node/CheckpointRelay", ["CEpoll", "CheckpointRules", "Checkpoints", "NBD", "UnixSockets"]),
 
         // The process that writes the storage heartbeat, and suspends guests if the node service cannot. It outlives the node service.
         library(
@@ -262,6 +269,12 @@ let package = Package(
             [
                 "ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "MachineRules", "MigrationRules", "NodeContext", "NodeHost",
                 "NodeIdentity", "NodeStorage", "QEMU", "QMP", "SwitchoverFrames", "VMProcess", logging,
+            ]),
+        library(
+            "Node/VMFaultTolerance",
+            [
+                "Checkpoints", "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "MachineRules", "NodeClient", "NodeContext",
+                "NodeHost", "NodeStorage", "QEMU", "QMP", "VMMigration", "VMProcess", logging,
             ]),
         library(
             "Node/VMRuntime",
@@ -354,6 +367,7 @@ let package = Package(
             ]),
         program(
             "Sources/Programs/apus-diskd", ["Ceph", "ClusterModel", "DataPath", "DataPathServer", "EmulatedDisks", "ISCSI", argumentParser]),
+        program("Sources/Programs/apus-checkpoint", ["CheckpointRelay", "Checkpoints", "ClusterModel", argumentParser]),
         program("Sources/Programs/apus-heartbeat", ["ClusterModel", "Heartbeat", argumentParser]),
         program("Sources/Programs/apus-relay", ["ClusterModel", "MemoryRelay", argumentParser]),
         program("Sources/Programs/apus-watchdog", ["ClusterModel", "ClusterRules", "Watchdog", argumentParser]),
@@ -361,9 +375,12 @@ let package = Package(
         // A data centre on one machine, a simulated one, and chance that replays.
         library("Testing/Lab", ["ClusterAPI", "ClusterModel", "Executors", "NodeClient", "NodeIdentity", "Processes", "UnixSockets"]),
         program("Sources/Testing/LabClient", ["UnixSockets", argumentParser]),
-        library("Testing/PackagedPrograms", ["apus", "apusd", "apus-diskd", "apus-heartbeat", "apus-relay", "apus-watchdog", "LabClient"]),
+        library(
+            "Testing/PackagedPrograms",
+            ["apus", "apusd", "apus-checkpoint", "apus-diskd", "apus-heartbeat", "apus-relay", "apus-watchdog", "LabClient"]),
         library("Testing/SeededRandom"),
-        library("Testing/Simulation", ["ClusterModel", "ClusterRules", "MachineRules", "ReservationRules", "SeededRandom"]),
+        library(
+            "Testing/Simulation", ["CheckpointRules", "ClusterModel", "ClusterRules", "MachineRules", "ReservationRules", "SeededRandom"]),
         program("Sources/Testing/Simulate", ["Simulation", argumentParser]),
         program(
             "Sources/Testing/Bench",
@@ -378,6 +395,7 @@ let package = Package(
         tests("ClusterModelTests", ["TestSupport", "ClusterModel"]),
         tests("ClusterRulesTests", ["TestSupport", "ClusterModel", "ClusterRules", "SeededRandom"]),
         tests("SimulationTests", ["TestSupport", "ClusterModel", "ClusterRules", "ReservationRules", "SeededRandom", "Simulation"]),
+        tests("CheckpointRulesTests", ["CheckpointRules", "SeededRandom"]),
         tests("WatchdogTests", ["TestSupport", "Watchdog"]),
         tests("MachineRulesTests", ["TestSupport", "ClusterModel", "MachineRules", "SeededRandom"]),
         tests("MigrationRulesTests", ["TestSupport", "ClusterModel", "MachineRules", "MigrationRules", "SeededRandom"]),

@@ -33,7 +33,7 @@ struct AdmissionTests {
 
     @Test("A template refuses exactly the operations that run its guest or change it")
     func template() {
-        let refused: Set<VMOperation> = [.start, .restart, .restartAfterCrash, .control, .change, .snapshot, .replaceQEMU]
+        let refused: Set<VMOperation> = [.start, .restart, .restartAfterCrash, .control, .change, .snapshot, .replaceQEMU, .buildStandby]
         for operation in VMOperation.allCases {
             let expected: OperationAdmission = refused.contains(operation) ? .refuse : .run
             #expect(operation.admission(during: .template) == expected, "\(operation)")
@@ -42,9 +42,24 @@ struct AdmissionTests {
 
     @Test("Passthrough refuses exactly the operations that always transfer the memory")
     func passthrough() {
-        let refused: Set<VMOperation> = [.save, .migrate, .rescue, .replaceQEMU]
+        let refused: Set<VMOperation> = [.save, .migrate, .rescue, .replaceQEMU, .buildStandby]
         for operation in VMOperation.allCases {
             #expect(operation.admission(during: .passthrough) == (refused.contains(operation) ? .refuse : .run), "\(operation)")
+        }
+    }
+
+    @Test("Nothing that copies or changes the disks runs during checkpoints, and a power-off does not wait for the log")
+    func checkpointing() {
+        func operations(_ admission: OperationAdmission) -> Set<VMOperation> {
+            Set(VMOperation.allCases.filter { $0.admission(during: .checkpointing) == admission })
+        }
+        #expect(operations(.run).filter { $0.access >= .process } == [.start, .buildStandby])
+        #expect(operations(.refuse) == [.replicate, .moveToSite, .replaceQEMU, .moveDisks, .convertDisks])
+        #expect(operations(.cancel) == [.powerOff, .failover])
+        #expect(operations(.suspend).isSuperset(of: [.migrate, .drain, .backUp, .snapshot, .restartAfterCrash]))
+        for activity in VMActivity.allCases where activity != .checkpointing {
+            #expect([.wait, .refuse].contains(VMOperation.buildStandby.admission(during: activity)), "\(activity)")
+            #expect(!VMOperation.allCases.contains { $0.admission(during: activity) == .suspend }, "\(activity)")
         }
     }
 
@@ -77,6 +92,7 @@ struct AdmissionTests {
         case .refuse: "refused"
         case .finishFirst: "completes it"
         case .cancel: "**cancels it**"
+        case .suspend: "**suspends it**"
         }
     }
 
@@ -103,6 +119,7 @@ struct AdmissionTests {
         case .replicate: "Replication cycle"
         case .growDisk: "Growth of a thin disk"
         case .resizeMemory: "Resize of dynamic memory"
+        case .buildStandby: "New standby for fault tolerance"
         case .restartAfterCrash: "Automatic restart"
         case .drain: "Node drain"
         case .rescue: "Migration after I/O errors"

@@ -54,6 +54,9 @@ public enum DefinitionRules {
         found.add("vcpus", vcpus.contains(definition.vcpus) ? nil : "\(definition.vcpus) vCPUs is out of range. Use 1 to 240.")
         maximumProblems(definition, into: &found)
         found.add("minMemory", minimumMemoryProblem(definition))
+        if definition.isFaultTolerant == true, let conflict = definition.faultToleranceConflict {
+            found.add("faultTolerance", "cannot be combined with \(conflict). Change that setting, or set faultTolerance to no.")
+        }
         found.add("cpu", cpuProblem(definition.cpuModel))
         let features = definition.cpuFeatures ?? []
         if features.count > maximumFeatures {

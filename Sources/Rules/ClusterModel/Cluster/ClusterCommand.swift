@@ -94,6 +94,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     case changeStart(machine: VMName, epoch: UInt64, change: StartChange)
     /// Records whether the balloon of a VM works. Rejected unless `epoch` is the VM's. From level 25 on.
     case recordBalloon(machine: VMName, epoch: UInt64, report: BalloonReport)
+    /// Rejected unless `epoch` is the VM's, and the change names its current standby. From level 25 on.
+    case changeCheckpointStandby(machine: VMName, epoch: UInt64, change: StandbyChange)
     /// What a node found when it compared its QEMUs with the log.
     case recordReconciliation(node: NodeID, findings: [ReconciliationFinding])
     /// From level 2 on.
@@ -212,6 +214,8 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         case .beginUpdate(let update): update.level
         case .nodeUpdated, .endUpdate: 5
         case .setMemoryPromise: 6
+        case .changeCheckpointStandby, .changeStart(_, _, .continued): ClusterState.faultToleranceLevel
+        case .changeOwner(let change) where change.standbyGeneration != nil: ClusterState.faultToleranceLevel
         case .setInitiatorPorts, .changeStart: ClusterState.outcomeLevel
         case .recordBalloon: ClusterState.dynamicMemoryLevel
         case .recordProtection: ClusterState.protectionLevel
@@ -322,6 +326,8 @@ public struct OwnerChange: Hashable, Sendable, Codable {
     /// The machine's epoch + 1. An owner that names itself renews its claim: no change that was ordered for this epoch can happen after it.
     public var epoch: UInt64
     public var cause: OwnerChangeCause
+    /// The standby on the new owner from which the guest continues in a failover; nil if it boots. From level 25 on.
+    public var standbyGeneration: UInt64?
     public init(machine: VMName, from: NodeID, to: NodeID, epoch: UInt64, cause: OwnerChangeCause) {
         self.machine = machine
         self.from = from

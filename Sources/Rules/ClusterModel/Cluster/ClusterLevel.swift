@@ -29,7 +29,7 @@
 /// - 22: failovers that end with the start, pending device changes, Secure Boot and the TPM as settings
 /// - 23: acknowledged warnings, file shares
 /// - 24: volumes on NFS, encryption at rest
-/// - 25: the VM firewall, precise watchdogs, PCI and USB passthrough
+/// - 25: the VM firewall, precise watchdogs, PCI and USB passthrough, fault tolerance
 extension ClusterState {
     /// From here on what is written to the witness is encrypted.
     public static let sealingLevel = 7
@@ -75,6 +75,8 @@ extension ClusterState {
     public static let dynamicMemoryLevel = 25
     /// From this level on, VMs can have PCI and USB devices of their host.
     public static let passthroughLevel = 25
+    /// From this level on, VMs can be fault-tolerant.
+    public static let faultToleranceLevel = 25
     /// From this level on, a node can report a precise watchdog.
     public static let preciseWatchdogLevel = 25
     /// How many extents a volume of this cluster can hold.

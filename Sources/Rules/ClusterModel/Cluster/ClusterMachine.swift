@@ -54,6 +54,12 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     public var generationID: UUID?
     /// Set while the balloon of the guest is known to work (decision 0125). From level 25 on.
     public var balloon: BalloonRecord?
+    /// The standby of a fault-tolerant VM (decision 0128). From level 25 on.
+    ///
+    /// While it is set, only the QEMU process that sends the checkpoints may write to the disks. A takeover would ignore other writes.
+    public var checkpointStandby: CheckpointStandby?
+    /// The last standby that was dropped while the VM had its current owner. From level 25 on.
+    public var lastStandbyDrop: StandbyDrop?
 
     /// The point from which a name refers to a VM. Earlier events and tasks with that name are about another VM.
     public struct Naming: Hashable, Sendable, Codable {

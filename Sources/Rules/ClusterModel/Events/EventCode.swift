@@ -114,6 +114,10 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case vmReset = "vm-reset"
     case balloonVerified = "balloon-verified"
     case balloonFailed = "balloon-failed"
+    case standbySynchronized = "standby-synchronized"
+    case standbyDropped = "standby-dropped"
+    case vmContinued = "vm-continued"
+    case takeoverFailed = "takeover-failed"
     case vmSaved = "vm-saved"
     case vmStateRestored = "vm-state-restored"
     case vmStateDiscarded = "vm-state-discarded"
@@ -191,6 +195,8 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
         case .deviceMappingSet, .deviceMappingRemoved, .nodeAwaitsPowerFence: .noted
         case .memoryOvercommitSet: .memoryChanged
         case .balloonVerified, .balloonFailed: .noted
+        case .standbySynchronized, .standbyDropped, .takeoverFailed: .noted
+        case .vmContinued: .machineMoved
         case .shareSet, .shareRemoved, .nodePartlyFenced: .noted
         case .rehearsalScheduled, .rehearsalRemoved, .rehearsalStarted, .rehearsalPassed, .rehearsalFailed, .rehearsalAborted,
             .rehearsalOverdue:

@@ -27,6 +27,7 @@ extension ProtectionProblem.Kind {
         case .firewall: "firewall of"
         case .memory: "memory of"
         case .device: "mapped device on"
+        case .faultTolerance: "fault tolerance of"
         }
     }
 }

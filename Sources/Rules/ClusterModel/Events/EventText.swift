@@ -156,6 +156,11 @@ struct EventText {
         case .vmReset: "\(f.vm) was reset."
         case .balloonVerified: "The memory balloon of \(f.vm) works. The VM can start with \(f.startupMiB) MiB."
         case .balloonFailed: "The memory balloon of \(f.vm) does not work. A start or failover needs its full memory."
+        case .standbySynchronized: "The standby of \(f.vm) on \(f.node) is synchronized. The guest can continue there if its node fails."
+        case .standbyDropped:
+            "The standby of \(f.vm) on \(f.node) was dropped because \(StandbyDropReason(rawValue: f.cause)?.clause ?? f.cause)."
+        case .vmContinued: "\(f.vm) failed over from \(f.source) to \(f.node), and continued from its last checkpoint."
+        case .takeoverFailed: "\(f.vm) could not continue from its standby on \(f.node). The guest boots instead."
         case .vmSaved: "\(f.vm) was saved on \(f.node)."
         case .vmStateRestored: "\(f.vm) continued from its saved state on \(f.node)."
         case .vmStateDiscarded: "The saved state of \(f.vm) was discarded."

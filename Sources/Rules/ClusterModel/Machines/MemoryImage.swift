@@ -86,7 +86,8 @@ extension VMDefinition {
         }
         let drives = zip(diskPorts, disks).map { "\($0):\($1.name):\($1.byteCount):\($1.isThin == true)\(suffix($1.bus?.rawValue))" }
         // Older images are compared by their own keys only, so a new key would not protect them.
-        let board = machineType + (hasPCIBridge ? ",pci-bridge" : "") + (hasUSBController && guest != .windows ? ",usb" : "")
+        var board = machineType + (hasPCIBridge ? ",pci-bridge" : "") + (hasUSBController && guest != .windows ? ",usb" : "")
+        if isFaultTolerant == true { board += ",checkpoints" }
         let modules = memoryModulesMiB.map { String($0) }.joined(separator: "+")
         let memory = maxMemoryMiB.map { "\(memoryMiB),max=\($0),modules=\(modules)" } ?? "\(memoryMiB)"
         let cpus = maxVCPUs.map { "\(vcpus),max=\($0)" } ?? "\(vcpus)"

@@ -29,10 +29,10 @@ extension VMDefinition {
     /// The memory of the guest and of QEMU.
     public var hostMemoryMiB: Int { memoryMiB + overheadMiB }
 
-    /// QEMU's own data, the page tables, and up to 1 GiB of L2 cache for each thin disk.
+    /// QEMU's own data, the page tables, the checkpoint relay, and up to 1 GiB of L2 cache for each thin disk.
     private var overheadMiB: Int {
         let caches: UInt64 = disks.reduce(0) { $0 + ($1.isThin == true ? min($1.byteCount / 8_192, 1 << 30) : 0) }
-        return memoryMiB / 256 + 64 + Int(caches >> 20)
+        return memoryMiB / 256 + 64 + Int(caches >> 20) + checkpointBufferMiB
     }
 
     /// The memory that a QEMU process can use besides that of its guest. Nodes do not commit the translation cache of TCG.
@@ -54,7 +54,7 @@ extension VMDefinition {
     ///
     /// - Parameter assignedMiB: nil for the maximum.
     public func requiredMemoryMiB(assignedMiB: Int?) -> Int {
-        guard let assignedMiB, assignedMiB < memoryMiB else { return memoryMiB }
+        guard let assignedMiB, assignedMiB < memoryMiB else { return memoryMiB + checkpointBufferMiB }
         return min(committedMiB(assignedMiB: assignedMiB), memoryMiB)
     }
 }

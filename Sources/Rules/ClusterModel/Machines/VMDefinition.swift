@@ -61,6 +61,8 @@ public struct VMDefinition: Hashable, Sendable, Codable {
     public var resetsConnections: Bool?
     /// True if new QEMU processes get boot memory that they can hand over to a successor. From level 25 on.
     public var hasSharedMemory: Bool?
+    /// True if a standby on another node receives checkpoints of the guest; otherwise nil. From level 25 on.
+    public var isFaultTolerant: Bool?
     /// True for a template, which cannot start and is the source of new VMs; otherwise nil. From level 21 on.
     public var isTemplate: Bool?
     /// True if the disks, saved memory, UEFI variables and TPM state are encrypted; otherwise nil. From level 24 on.

@@ -194,6 +194,8 @@ public struct VMStatus: Hashable, Sendable, Codable {
     public var startupMemoryMiB: Int?
     /// PCI and USB devices that the running VM holds. Absent for none.
     public var devices: [AssignedDevice]?
+    /// Standby and checkpoints of a running VM that is fault-tolerant. Otherwise absent.
+    public var faultTolerance: FaultToleranceStatus?
     /// Reason for the current state.
     public var note: String?
     /// High availability policy. Absent for the default policy, or if unknown.

@@ -78,6 +78,8 @@ public struct VMForecast: Hashable, Sendable, Codable {
     public var reason: String?
     /// Why the VM is not protected. With the cause network, the VM restarts on a node whose uplink is down.
     public var cause: Cause?
+    /// True if the guest continues on its standby instead of booting. The outcome is then restarts. Otherwise absent.
+    public var keepsMemory: Bool?
 
     /// Creates the forecast for one VM.
     public init(name: VMName, node: NodeName, outcome: Outcome, destination: NodeName? = nil, reason: String? = nil) {

@@ -26,6 +26,8 @@ public struct NodeCondition: Hashable, Sendable, Codable {
     public var memoryFaults: [String: NodeFault]?
     /// Faults of mapped PCI and USB devices, by the address of their entry.
     public var deviceFaults: [String: NodeFault]?
+    /// Generation of each standby on the node that has a complete checkpoint, by VM name. Absent for none.
+    public var standbyGenerations: [VMName: UInt64]?
     /// Why the node cannot use a file share, by share name. Absent if no share has failed.
     public var shareFaults: [String: String]?
     /// Whether the node can use the fence device of another node, by node name. Untested devices are omitted.

@@ -77,6 +77,7 @@ public struct ProtectionProblem: Hashable, Sendable, Codable {
         case clusterLink = "cluster-link"
         case storagePath = "storage-path"
         case uplink, backup, replica, firewall, memory, device
+        case faultTolerance = "fault-tolerance"
     }
 
     public var kind: Kind
@@ -128,6 +129,8 @@ public struct VMProtection: Hashable, Sendable, Codable {
     public var failover: ProtectionStatus
     public var backup: ProtectionStatus
     public var replica: ProtectionStatus
+    /// Whether the guest would continue or reboot after a node failure. Absent unless the VM is running and fault-tolerant.
+    public var recovery: RecoveryStatus?
 
     /// Creates the result for one VM.
     public init(name: VMName, failover: ProtectionStatus, backup: ProtectionStatus, replica: ProtectionStatus) {

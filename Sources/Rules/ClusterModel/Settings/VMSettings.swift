@@ -115,6 +115,9 @@ package enum VMSettings {
             applies: .immediately,
             "Whether QEMU can be replaced without copying the memory. It takes effect at the next start, migration or QEMU replacement."),
         .init(
+            "faultTolerance", "Fault tolerance", .optional(\.isFaultTolerant, .boolean, nilMeans: false), json: "isFaultTolerant",
+            level: 25, "Experimental: whether the guest continues on a standby when its node fails. It slows the guest and its network."),
+        .init(
             "secureBoot", "Secure Boot", .optional(\.secureBoot, .boolean), defaultNote: forWindows, level: 22,
             "Whether UEFI enforces Secure Boot. Have the BitLocker recovery key ready before a change."),
         .init(

@@ -65,10 +65,11 @@ public struct NewOwners: Hashable, Sendable {
         for vm in waiting { left[vm.name] = nil }
         let ranks = Dictionary(grouping: orphans.filter { $0.epoch < .max }, by: \.rank).sorted { $0.key < $1.key }
         changes = ranks.map { _, alike in
-            alike.compactMap { machine in
-                placement.nodes[machine.name].map {
-                    OwnerChange(machine: machine.name, from: machine.owner, to: $0, epoch: machine.epoch + 1, cause: .failover)
-                }
+            alike.compactMap { machine -> OwnerChange? in
+                guard let node = placement.nodes[machine.name] else { return nil }
+                var change = OwnerChange(machine: machine.name, from: machine.owner, to: node, epoch: machine.epoch + 1, cause: .failover)
+                change.standbyGeneration = placement.standbyGenerations[machine.name]
+                return change
             }
         }
     }

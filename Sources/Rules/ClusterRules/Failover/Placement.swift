@@ -7,6 +7,8 @@ public struct Placement: Hashable, Sendable {
     public var left: [VMName: String] = [:]
     /// The kind of obstacle for each VM in ``left``.
     var causes: [VMName: VMForecast.Cause] = [:]
+    /// The generation of the standby for each VM in ``nodes`` that continues from one.
+    var standbyGenerations: [VMName: UInt64] = [:]
     public init() {}
 }
 
@@ -47,10 +49,29 @@ public func place(
 
 extension ClusterState {
     /// Places the VMs of failed nodes. The failover and its forecast both use this rule.
+    ///
+    /// A VM with a synchronized standby continues there, in the memory of the standby.
+    ///
+    /// - Parameter failed: The nodes that a forecast assumes to fail, although the log has them as up.
     func failoverPlacement(
-        of orphans: [ClusterMachine], on nodes: [NodeID: NodeFacts], beside others: some Sequence<ClusterMachine>
+        of orphans: [ClusterMachine], on nodes: [NodeID: NodeFacts], beside others: some Sequence<ClusterMachine>, failed: Set<NodeID> = []
     ) -> Placement {
-        place(orphans.lazy.map(\.starting), on: nodes, beside: others, images: images ?? [:], ruleSets: ruleSets ?? [:])
+        var standbys: [VMName: CheckpointStandby] = [:]
+        for vm in orphans where vm.checkpointStandby != nil { standbys[vm.name] = takeoverStandby(of: vm, on: nodes, failed: failed) }
+        guard !standbys.isEmpty else {
+            return place(orphans.lazy.map(\.starting), on: nodes, beside: others, images: images ?? [:], ruleSets: ruleSets ?? [:])
+        }
+        let neighbors = others.compactMap { other -> ClusterMachine? in
+            guard other.policy != nil else { return nil }
+            var vm = other
+            vm.owner = standbys[vm.name]?.node ?? other.owner
+            return vm
+        }
+        let booting = orphans.filter { standbys[$0.name] == nil }.map(\.starting)
+        var placement = place(booting, on: nodes, beside: neighbors, images: images ?? [:], ruleSets: ruleSets ?? [:])
+        placement.nodes.merge(standbys.mapValues(\.node)) { $1 }
+        placement.standbyGenerations = standbys.mapValues(\.generation)
+        return placement
     }
 }
 

@@ -49,7 +49,7 @@ struct FailureScenario {
         // The leader first stops the VMs that must stay off, and then reassigns them with the others.
         var reassigned = orphans
         for index in orphans.indices where orphans[index].reasonToStayOff(at: now) != nil { reassigned[index].desired = .stopped }
-        let placement = state.failoverPlacement(of: reassigned, on: state.destinations(among: facts), beside: others)
+        let placement = state.failoverPlacement(of: reassigned, on: state.destinations(among: facts), beside: others, failed: victims)
         let fences = fences(of: orphans, power: nil)
         let nfsFences = state.nfsVolumes.isEmpty ? [:] : self.fences(of: orphans, power: .nfs)
         let adapterFences = state.deviceMappings == nil ? [:] : self.fences(of: orphans, power: .storageAdapter)
@@ -88,6 +88,9 @@ struct FailureScenario {
                 if !fails, worst.cause == .fencing, let concern { forecast.cause = concern.cause }
             } else if let node = destination {
                 (forecast.destination, forecast.cause, forecast.reason) = (node.node, concern?.cause, concern.map { $0.text + "." })
+                if let generation = placement.standbyGenerations[vm.name], node.condition?.standbyGenerations?[vm.name] == generation {
+                    forecast.keepsMemory = true
+                }
             }
             outcomes[vm.name] = forecast
         }

@@ -29,11 +29,13 @@ public struct DefinitionChange: Hashable, Sendable {
             now.hasSharedMemory = current.hasSharedMemory
             if let minimum = wanted.minMemoryMiB, minimum <= now.memoryMiB { now.minMemoryMiB = minimum }
         }
+        // The relay of a fault-tolerant VM stays until the next start, and so do its restrictions.
+        if current.isFaultTolerant == true { now.hasSharedMemory = current.hasSharedMemory }
         if now.cdroms?.count == wanted.cdroms?.count { now.cdroms = wanted.cdroms }
         // USB devices can be plugged in and out, but their controller cannot.
         var replugged = now
         (replugged.usb, replugged.usbDevices) = (wanted.usb, wanted.usbDevices)
-        if !isSaved, replugged.hasUSBController == current.hasUSBController { now = replugged }
+        if !isSaved, current.isFaultTolerant != true, replugged.hasUSBController == current.hasUSBController { now = replugged }
         now.disks = Self.merge(
             zip(current.disks, current.diskPorts).map { ($0.name, $0, $1) }, zip(wanted.disks, wanted.diskPorts).map { ($0.name, $0, $1) },
             canPlug: { plugs.disks.contains($1) && $0.effectiveBus.isVirtio }

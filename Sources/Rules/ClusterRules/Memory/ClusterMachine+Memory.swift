@@ -20,7 +20,7 @@ extension ClusterMachine {
     /// The memory that placement counts for the current definition. Apply ``starting`` first to include pending changes.
     var neededMemory: Int {
         guard desired == .running else { return 0 }
-        guard machine.definition.hasDynamicMemory else { return machine.definition.memoryMiB }
+        guard machine.definition.hasDynamicMemory else { return machine.definition.requiredMemoryMiB(assignedMiB: nil) }
         return machine.definition.requiredMemoryMiB(assignedMiB: startupMiB(of: machine.definition))
     }
 

@@ -53,7 +53,7 @@ struct NodeFindings {
             let broken = alert.item.flatMap { brokenLinks[$0] } ?? []
             return conditions.keys.contains { $0 != node.id && !broken.contains([$0, node.id]) } ? .protected : .unknown
         case .node, .systemDisk: return .protected
-        case .failover, .quorum, .backup, .replica, .firewall, .memory, .device: return .off
+        case .failover, .quorum, .backup, .replica, .firewall, .memory, .device, .faultTolerance: return .off
         }
     }
 

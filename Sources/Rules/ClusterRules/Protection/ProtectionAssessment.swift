@@ -24,10 +24,11 @@ public struct ProtectionAssessment: Sendable {
             forecast.nodes[node.id].map { state.impact(of: node.name, $0) }
         }
         let witness = state.witnessImpact
-        let problems =
+        var problems =
             nodes.problems + vms.problems + state.backupPlanProblems + state.rehearsalProblems + state.encryptionProblems
             + state.firewallProblems(conditions: conditions) + state.memoryProblems(conditions: conditions)
             + state.deviceProblems(conditions: conditions) + state.quorumProblems(impacts + [witness].compactMap(\.self))
+        problems += state.faultToleranceProblems(of: vms.machines)
         var report = ProtectionReport(
             problems: state.linkingCauses(of: problems, failoverCauses: vms.failoverCauses), machines: vms.machines)
         (report.nodes, report.witness) = (impacts, witness)

@@ -24,9 +24,10 @@ struct VMFindings {
         for name in state.machines.keys.sorted() {
             guard let vm = state.machines[name] else { continue }
             let (id, predicted) = (vm.machine.definition.id, forecast.machines[name])
-            let result = VMProtection(
+            var result = VMProtection(
                 name: name, failover: state.failoverProtection(of: vm, predicted), backup: state.backupProtection(of: vm, at: now),
                 replica: vm.replicaProtection(measured: replicas[id]))
+            result.recovery = state.recovery(of: vm, predicted)
             machines.append(result)
             add(.failover, result.failover, of: vm, cause: predicted?.cause)
             add(.backup, result.backup, of: vm)

@@ -29,7 +29,7 @@ public struct ProbeTargets: Hashable, Sendable {
             case .network(let attachment): if attachment.adapter.network == nil { bridges.insert(attachment.adapter.bridge) }
             case .facility(let facility): facilities.insert(facility)
             case .backupRepository(let location): repositories.insert(location)
-            case .cpu, .savedState, .machineType, .package, .volume, .systemDisk: break
+            case .cpu, .savedState, .machineType, .checkpoints, .package, .volume, .systemDisk: break
             }
         }
     }

@@ -54,6 +54,9 @@ public struct StartCheck: Sendable {
         case .cpu(let cpu): return result(node.cpuObstacle(for: cpu.definition))
         case .savedState(let image): return result(image.obstacle(on: node))
         case .machineType(let type): return result(node.machineTypes.contains(type) ? nil : "does not support the machine type \(type)")
+        case .checkpoints:
+            guard !FaultTolerance.supports(qemuVersion: node.qemuVersion) else { return nil }
+            return result("has QEMU \(node.qemuVersion), but fault tolerance needs \(FaultTolerance.minimumQEMUVersion) or later")
         case .network(let attachment): return result(node.lack(for: attachment.adapter)) ?? uplinkProblem(of: attachment.adapter, on: node)
         case .package(let package):
             return result(node.missingPackages?.contains(package) == true ? "lacks the Debian package \(package.rawValue)" : nil)

@@ -9,6 +9,8 @@ public enum StartRequirement: Hashable, Sendable {
     /// The accelerator, CPU vendor and devices that the guest had when it was saved.
     case savedState(MemoryImage)
     case machineType(String)
+    /// A QEMU version that supports fault tolerance.
+    case checkpoints
     /// A bridge that is up and has a working uplink.
     case network(NetworkAttachment)
     case package(HostPackage)
@@ -39,6 +41,7 @@ public enum StartRequirement: Hashable, Sendable {
         var list: [StartRequirement] = [.cpu(VirtualCPU(definition: vm.machine.definition))]
         if let image = vm.savedState { list.append(.savedState(image)) }
         list.append(.machineType(vm.machine.definition.machineType))
+        if vm.machine.definition.isFaultTolerant == true { list.append(.checkpoints) }
         for package in HostPackage.allCases where vm.machine.definition.needs(package) { list.append(.package(package)) }
         return list
     }

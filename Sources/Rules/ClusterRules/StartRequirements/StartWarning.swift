@@ -33,6 +33,7 @@ public struct StartWarning: Sendable {
         if nodes.contains(where: { $0.cpuModels.contains(definition.cpuModel) }) {
             requirements.append(.cpu(.init(definition: definition)))
         }
+        if definition.isFaultTolerant == true { requirements.append(.checkpoints) }
         requirements += HostPackage.allCases.filter(definition.needs).map(StartRequirement.package)
         requirements += definition.interfaces.map { .network(.init(adapter: $0)) }
 

@@ -87,6 +87,8 @@ public func apply(
     case .changePower(let name, let epoch, let change): try state.changePower(change, of: name, epoch: epoch, at: place)
     case .changeOwner(let change): try state.changeOwner(change, at: place)
     case .recordBalloon(let name, let epoch, let report): try state.recordBalloon(report, of: name, epoch: epoch, at: place)
+    case .changeCheckpointStandby(let name, let epoch, let change):
+        try state.changeCheckpointStandby(change, of: name, epoch: epoch, at: place)
     case .changeStart(let name, let epoch, let change): try state.changeStart(change, of: name, epoch: epoch, at: place)
     case .setPolicy(let name, let policy): try state.setPolicy(policy, of: name, at: place)
     case .planMachine(let name, let definition): try state.planMachine(definition, of: name, at: place)
@@ -141,6 +143,7 @@ public func apply(
     case .removeReceiver(let name): try state.removeReceiver(name, at: place)
     case .recordDeliveries(let reports): state.recordDeliveries(reports, at: place)
     }
+    state.dropStandbys(after: command, at: place)
     state.pruneDiscards()
 }
 

@@ -14,6 +14,7 @@ extension ClusterState {
         let definition = definition?.matching(machine.machine.encryption)
         let planned = definition == machine.machine.definition ? nil : definition
         guard planned != machine.planned else { return }
+        try checkFaultTolerance(of: machine) { $0.planned = planned }
         machines[name]?.planned = planned
         recordEvent(planned == nil ? .vmChangesCleared : .vmChangesPending, node: machine.owner, vm: name, at: place)
     }

@@ -14,6 +14,7 @@ extension ClusterState {
             throw .invalidSetting(
                 "All rule sets together can have at most \(FirewallRuleSet.totalByteLimit >> 10) KiB of text. Combine or remove rules.")
         }
+        try checkFaultTolerance(with: set)
         replaceRuleSets(with: all)
         let tags = set.tags.isEmpty ? nil : set.tags.map(\.rawValue).joined(separator: ", ")
         recordEvent(.ruleSetConfigured, with: ["ruleSet": set.name.rawValue, "rules": "\(set.rules.count)", "tags": tags], at: place)

@@ -59,6 +59,11 @@ extension ClusterState {
         if new.definition.cdroms != old.machine.definition.cdroms { try checkImages(of: new.definition) }
         try checkNetworks(of: new.definition, before: old.machine.definition)
         try checkEncryption(of: new, replacing: old.machine)
+        try checkFaultTolerance(of: old) { $0.machine = new }
+        // The standby has the devices that the VM had when it was built.
+        if old.checkpointStandby != nil, new.definition.hardware != old.machine.definition.hardware {
+            dropStandby(of: new.name, .reconfigured, at: place)
+        }
         machines[new.name]?.machine = new
         // A definition from a snapshot or a recovery point can predate the encryption.
         if new.encryption != nil { machines[new.name]?.machine.definition.isEncrypted = true }
@@ -123,7 +128,8 @@ extension ClusterState {
         }
     }
 
-    mutating func changeOwner(_ change: OwnerChange, at place: CommandPlace) throws(CommandRejection) {
+    /// - Parameter hasOwnerStopped: Whether the owner itself confirms that it no longer writes to the VM, which replaces its fence.
+    mutating func changeOwner(_ change: OwnerChange, hasOwnerStopped: Bool = false, at place: CommandPlace) throws(CommandRejection) {
         let machine = try machine(change.machine)
         let destination = try member(change.to)
         guard machine.owner == change.from else {
@@ -134,9 +140,11 @@ extension ClusterState {
             throw .staleEpoch(change.machine, proposed: change.epoch, current: machine.epoch)
         }
         guard destination.presence == .up else { throw .nodeIsDown(destination.name, destination.presence) }
-        if change.cause == .failover, let source = nodes[change.from] {
+        if change.cause == .failover, !hasOwnerStopped, let source = nodes[change.from] {
             guard isHarmless(source, to: machine.machine) else { throw .nodeMayStillWrite(source.name) }
         }
+        try checkTakeover(change, of: machine)
+        endStandby(with: change, at: place)
         machines[change.machine]?.owner = change.to
         machines[change.machine]?.epoch = change.epoch
         let isRenewed = change.from == change.to
@@ -161,6 +169,7 @@ extension ClusterState {
         case .failover:
             if hasLevel(2) { machines[change.machine]?.failovers = (machine.failovers ?? []).suffix(99) + [place.time] }
             recordFailover(of: machine, to: change.to, at: place)
+            machines[change.machine]?.pendingStart?.standbyGeneration = change.standbyGeneration
         case .reconciliation where change.from == change.to:
             recordEvent(.vmOwnershipRenewed, node: change.to, vm: change.machine, at: place)
         case .reconciliation:
@@ -174,6 +183,7 @@ extension ClusterState {
         if let names = policy.startAfter, let problem = StartDependencies(in: self).problem(of: name, startingAfter: names) {
             throw .invalidSetting(problem)
         }
+        try checkFaultTolerance(of: machine) { $0.policy = policy }
         machines[name]?.policy = policy == MachinePolicy() ? nil : policy
         recordEvent(.vmPolicyChanged, node: machine.owner, vm: name, at: place)
     }

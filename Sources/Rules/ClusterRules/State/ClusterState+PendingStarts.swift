@@ -9,20 +9,27 @@ extension ClusterState {
         let vm = try machine(name)
         guard vm.epoch == epoch else { throw .staleEpoch(name, proposed: epoch, current: vm.epoch) }
         switch change {
-        case .running:
+        case .running, .continued:
             guard let start = vm.pendingStart, start.release == nil else { throw .invalidSetting("No start of \(name) is in progress.") }
+            if change == .continued, start.standbyGeneration == nil { throw .invalidSetting("\(name) has no standby to continue from.") }
+            if change == .running, start.standbyGeneration != nil {
+                recordEvent(.takeoverFailed, .error, node: vm.owner, vm: name, at: place)
+            }
             machines[name]?.pendingStart = nil
             machines[name]?.problem = nil
             let hasMoved = start.isFailover || start.source != vm.owner
             let source = hasMoved ? self.name(of: start.source) : nil
-            recordEvent(hasMoved ? .vmFailedOver : .vmRestarted, .warning, node: vm.owner, vm: name, with: ["source": source], at: place)
+            let code: EventCode = change == .continued ? .vmContinued : hasMoved ? .vmFailedOver : .vmRestarted
+            recordEvent(code, .warning, node: vm.owner, vm: name, with: ["source": source], at: place)
         case .failed(let reason, let release):
             guard vm.desired == .running else { throw .invalidSetting("\(name) is stopped.") }
             var start = vm.pendingStart ?? PendingStart(source: vm.owner, isFailover: false)
             start.failures = start.failures.filter { $0.node != vm.owner } + [PendingStart.Failure(node: vm.owner, reason: reason)]
             for index in start.failures.indices.dropLast(Self.detailedFailures) { start.failures[index].reason = nil }
-            start.release = release
+            if start.standbyGeneration != nil { recordEvent(.takeoverFailed, .error, node: vm.owner, vm: name, reason: reason, at: place) }
+            (start.release, start.standbyGeneration) = (release, nil)
             machines[name]?.pendingStart = start
+            dropStandby(of: name, .operation, at: place)
         case .reassign(let node, let problem): try reassign(vm, to: node, problem: problem, at: place)
         }
     }
@@ -41,7 +48,7 @@ extension ClusterState {
         if node != vm.owner {
             // No memory moves with the VM, so a QEMU process that any node still has is outdated, as after a failover.
             changed.arrival = .init(epoch: changed.epoch, cause: .failover, from: vm.owner)
-            (changed.problem, changed.drainedFrom, changed.isReturning) = (nil, nil, nil)
+            (changed.problem, changed.drainedFrom, changed.isReturning, changed.lastStandbyDrop) = (nil, nil, nil, nil)
         } else if vm.arrival == nil {
             changed.arrival = .init(epoch: vm.epoch, cause: .reconciliation, from: node)
         }

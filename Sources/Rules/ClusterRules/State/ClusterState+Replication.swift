@@ -46,6 +46,9 @@ extension ClusterState {
                     "\(vm.name) is already replicated with site \(siteName(state.site)). First run: apus replica remove \(vm.name)")
             }
             guard vm.replication != nil || vm.machine.isIncomplete != true else { throw .machineIncomplete(vm.name) }
+            if vm.replication == nil, vm.usesFaultTolerance {
+                throw .invalidSetting(Self.faultToleranceRefusal(of: vm.name, with: Self.replicationConflict))
+            }
             if vm.replication == nil, vm.formerReplication == nil, hasLevel(Self.recoveryLevel) { vm.awaitsFirstCopy = true }
             state.settings = settings
             vm.replication = state

@@ -11,8 +11,9 @@ extension ClusterState {
     /// The VMs that a rule covers and that are not replicated yet, sorted by name.
     public var machinesAwaitingReplication: [ClusterMachine] {
         guard replicationRules != nil else { return [] }
-        return machines.values.filter { $0.replication == nil && $0.machine.isIncomplete != true && replicationRule(for: $0) != nil }
-            .sorted { $0.name < $1.name }
+        return machines.values.filter {
+            $0.replication == nil && $0.machine.isIncomplete != true && !$0.usesFaultTolerance && replicationRule(for: $0) != nil
+        }.sorted { $0.name < $1.name }
     }
 
     mutating func changeReplicas(_ batch: ReplicationBatch, at place: CommandPlace) throws(CommandRejection) {

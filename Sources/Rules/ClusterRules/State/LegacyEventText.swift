@@ -113,6 +113,7 @@ struct LegacyEventText {
         case .deviceMappingSet, .deviceMappingRemoved, .nodeAwaitsPowerFence: code.rawValue
         case .nodePartlyFenced: code.rawValue
         case .balloonVerified, .balloonFailed: code.rawValue
+        case .standbySynchronized, .standbyDropped, .vmContinued, .takeoverFailed: code.rawValue
         case .failoverPointChanged, .failoverCommitted: code.rawValue
         case .vmFailoverStarted, .vmStartFailed, .vmStartBlocked: code.rawValue
         case .siteTokenCreated, .sitePaired, .siteChanged, .siteRemoved, .siteRevoked, .siteKeyAccepted: code.rawValue

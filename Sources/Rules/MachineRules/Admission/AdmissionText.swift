@@ -18,6 +18,7 @@ extension VMOperation {
         case .create: "being created"
         case .growDisk: "running out of space on a thin disk"
         case .resizeMemory: "being resized"
+        case .buildStandby: "being copied to its standby"
         case .reconcile, .step: "being reconciled"
         }
     }
@@ -45,6 +46,7 @@ extension VMActivity {
         case .interruptedRevert: "interrupted revert"
         case .template: "template role"
         case .passthrough: "passthrough"
+        case .checkpointing: "fault tolerance"
         }
     }
 
@@ -71,6 +73,12 @@ extension VMActivity {
         case .passthrough where operation == .replaceQEMU:
             VMDefinition.passthroughRefusal(of: vm, "move to a new QEMU process") + " Restart it instead: apus vm restart \(vm)"
         case .passthrough: VMDefinition.migrationRefusal(ofPassthroughVM: vm)
+        case .checkpointing where operation == .replaceQEMU:
+            "\(vm) is fault-tolerant, so it cannot move to a new QEMU process. Migrate it instead: apus vm migrate \(vm)"
+        case .checkpointing where operation == .moveDisks || operation == .convertDisks:
+            "The disks of \(vm) cannot be moved or converted while it runs with fault tolerance. Stop it first: apus vm stop \(vm)"
+        case .checkpointing:
+            "The fault tolerance of \(vm) does not allow this operation. To disable it, run: apus vm set \(vm) faultTolerance=no"
         }
     }
 }

@@ -10,6 +10,8 @@ public enum OperationAdmission: Hashable, Sendable {
     case finishFirst
     /// The operation cancels the activity, and then runs.
     case cancel
+    /// The operation waits until the log has dropped the standby, and then runs. The node builds a new standby afterwards.
+    case suspend
 }
 
 extension VMOperation {
@@ -23,6 +25,7 @@ extension VMOperation {
             case .migration, .siteMove, .handover, .standby, .template, .importing: .refuse
             case .interruptedRevert: .finishFirst
             case .passthrough: .run
+            case .checkpointing: .run
             }
         case .restart:
             switch activity {
@@ -30,6 +33,7 @@ extension VMOperation {
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover, .standby, .template, .importing: .refuse
             case .passthrough: .run
+            case .checkpointing: .suspend
             }
         case .control:
             switch activity {
@@ -37,6 +41,7 @@ extension VMOperation {
             case .shortOperation, .creation, .saving, .conversion: .wait
             case .migration, .siteMove, .handover, .standby, .template, .importing: .refuse
             case .passthrough: .run
+            case .checkpointing: .run
             }
         case .shutDown:
             switch activity {
@@ -45,6 +50,7 @@ extension VMOperation {
             case .handover, .importing: .refuse
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove: .cancel
             case .passthrough: .run
+            case .checkpointing: .suspend
             }
         case .powerOff:
             switch activity {
@@ -54,6 +60,7 @@ extension VMOperation {
             case .shortOperation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove:
                 .cancel
             case .passthrough: .run
+            case .checkpointing: .cancel
             }
         case .save, .moveDisks:
             switch activity {
@@ -61,6 +68,7 @@ extension VMOperation {
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover, .liveRestore, .importing: .refuse
             case .passthrough: self == .save ? .refuse : .run
+            case .checkpointing: self == .moveDisks ? .refuse : .suspend
             }
         case .migrate, .moveToSite, .change, .editTemplate, .snapshot, .clone, .backUp:
             switch activity {
@@ -69,6 +77,7 @@ extension VMOperation {
             case .interruptedRevert: .finishFirst
             case .template: self == .change || self == .snapshot ? .refuse : .run
             case .passthrough: self == .migrate ? .refuse : .run
+            case .checkpointing: self == .moveToSite ? .refuse : .suspend
             }
         case .replaceQEMU:
             switch activity {
@@ -76,6 +85,7 @@ extension VMOperation {
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .migration, .siteMove, .handover, .liveRestore, .standby, .template, .importing: .refuse
             case .passthrough: .refuse
+            case .checkpointing: .refuse
             }
         case .convertDisks:
             switch activity {
@@ -84,6 +94,7 @@ extension VMOperation {
             case .migration, .siteMove, .handover, .liveRestore, .importing: .refuse
             case .interruptedRevert: .finishFirst
             case .passthrough: .run
+            case .checkpointing: .refuse
             }
         case .delete:
             switch activity {
@@ -92,6 +103,7 @@ extension VMOperation {
             case .migration, .siteMove, .handover: .refuse
             case .creation, .importing: .cancel
             case .passthrough: .run
+            case .checkpointing: .suspend
             }
         case .replicate:
             switch activity {
@@ -99,6 +111,7 @@ extension VMOperation {
             case .shortOperation, .creation, .saving, .migration, .siteMove, .handover, .interruptedRevert: .wait
             case .liveRestore, .standby, .importing: .refuse
             case .passthrough: .run
+            case .checkpointing: .refuse
             }
         case .growDisk:
             switch activity {
@@ -108,6 +121,7 @@ extension VMOperation {
             // The new location has only the space that the disk had when the copy began.
             case .diskMove, .conversion: .cancel
             case .passthrough: .run
+            case .checkpointing: .run
             }
         case .resizeMemory:
             switch activity {
@@ -117,6 +131,7 @@ extension VMOperation {
             // Memory images and migrations record the assigned size.
             case .shortOperation, .creation, .saving, .migration, .siteMove, .handover: .wait
             case .passthrough: .run
+            case .checkpointing: .run
             }
         case .restartAfterCrash:
             switch activity {
@@ -126,6 +141,7 @@ extension VMOperation {
             case .interruptedRevert: .finishFirst
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
             case .passthrough: .run
+            case .checkpointing: .suspend
             }
         case .drain:
             switch activity {
@@ -136,6 +152,7 @@ extension VMOperation {
             // The plan repeats the backup on the next node.
             case .scheduledBackup: .cancel
             case .passthrough: .run
+            case .checkpointing: .suspend
             }
         case .rescue:
             switch activity {
@@ -144,6 +161,7 @@ extension VMOperation {
             case .migration, .siteMove, .handover, .liveRestore, .standby, .importing: .refuse
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
             case .passthrough: .refuse
+            case .checkpointing: .suspend
             }
         case .hostShutdown:
             switch activity {
@@ -151,6 +169,7 @@ extension VMOperation {
             case .shortOperation, .saving, .migration, .handover: .wait
             case .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .siteMove: .cancel
             case .passthrough: .run
+            case .checkpointing: .suspend
             }
         case .clusterShutdown:
             switch activity {
@@ -158,6 +177,7 @@ extension VMOperation {
             case .saving, .handover: .wait
             case .shortOperation, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing, .migration, .siteMove: .cancel
             case .passthrough: .run
+            case .checkpointing: .suspend
             }
         case .failover:
             switch activity {
@@ -165,6 +185,14 @@ extension VMOperation {
             case .creation: .wait
             case .shortOperation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .cancel
             case .passthrough: .run
+            case .checkpointing: .cancel
+            }
+        case .buildStandby:
+            switch activity {
+            case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
+            case .migration, .siteMove, .handover, .liveRestore, .interruptedRevert: .wait
+            case .standby, .template, .importing, .passthrough: .refuse
+            case .checkpointing: .run
             }
         case .reconcile:
             switch activity {
@@ -173,12 +201,14 @@ extension VMOperation {
                 .run
             case .shortOperation, .creation, .saving: .wait
             case .passthrough: .run
+            case .checkpointing: .run
             }
         case .create, .step:
             switch activity {
             case .migration, .siteMove, .handover, .liveRestore, .standby, .interruptedRevert, .template, .importing: .run
             case .shortOperation, .creation, .saving, .backup, .scheduledBackup, .clone, .diskMove, .conversion, .zeroing: .wait
             case .passthrough: .run
+            case .checkpointing: .run
             }
         }
     }

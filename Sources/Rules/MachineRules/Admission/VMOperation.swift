@@ -13,6 +13,8 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
     case create, replicate, growDisk, restartAfterCrash
     /// Changes the assigned size of a VM with dynamic memory.
     case resizeMemory
+    /// Begins the checkpoints of a fault-tolerant VM to a new standby.
+    case buildStandby
     /// Migrates the VM off a node that is drained for maintenance.
     case drain
     /// Migrates a guest that is paused by I/O errors.
@@ -30,7 +32,7 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
         switch self {
         case .create: .creation
         case .save: .saving
-        case .resizeMemory: .shortOperation
+        case .resizeMemory, .buildStandby: .shortOperation
         case .start, .restart, .shutDown, .powerOff, .migrate, .moveToSite, .change, .editTemplate, .snapshot, .clone, .backUp, .moveDisks,
             .convertDisks,
             .delete, .control, .replicate, .growDisk, .restartAfterCrash, .drain, .rescue, .hostShutdown, .clusterShutdown, .failover,
@@ -60,7 +62,7 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
             .nothing
         case .control, .resizeMemory: .monitor
         case .start, .restart, .shutDown, .delete: .process
-        case .migrate, .moveToSite, .drain, .rescue, .clone, .backUp, .moveDisks, .convertDisks, .replaceQEMU: .disks
+        case .migrate, .moveToSite, .drain, .rescue, .clone, .backUp, .moveDisks, .convertDisks, .replaceQEMU, .buildStandby: .disks
         case .save, .change, .editTemplate, .snapshot: .diskContent
         }
     }
@@ -101,6 +103,8 @@ public enum VMActivity: Hashable, Sendable, CaseIterable {
     case template
     /// The running guest has PCI or USB devices of the host, whose state cannot be transferred.
     case passthrough
+    /// The guest runs with fault tolerance, whether or not it has a standby at the moment.
+    case checkpointing
 
     /// Whether the activity holds the lock for as long as it takes to read or write whole disks.
     public var isBulkCopy: Bool { isReadOnlyCopy || [.diskMove, .conversion, .zeroing].contains(self) }
