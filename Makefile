@@ -29,7 +29,7 @@ help:
 	@echo "make operation-storm run random commands concurrently, with faults, and verify all disks and copies; MINUTES=100, SEED=1, STORAGE=iscsi, ceph, mixed or nfs"
 	@echo "make site-storm cut the link and kill nodes at two sites, and verify the recovery points; MINUTES=100, SEED=1"
 	@echo "make site-soak check that CYCLES=3000 replication cycles leak nothing, with the host's QEMU and that of Debian 13"
-	@echo "make simulate simulate the cluster rules under faults: SEED=42 for one seed, SEEDS=1000 for a batch from SEED, STEPS=5000, STORM=log, cluster, failover, ceph or watchdog"
+	@echo "make simulate simulate the cluster rules under faults: SEED=42 for one seed, SEEDS=1000 for a batch from SEED, STEPS=5000, STORM=log, cluster, failover, ceph, watchdog or checkpoint"
 	@echo "make demo     boot a VM from the SAN, migrate it and fail it over; STORAGE=ceph uses Ceph, KEEP=1 keeps the lab running, BIN=directory uses prebuilt programs"
 	@echo "make lab      start a lab of NODES=2 nodes, STORAGE=iscsi, ceph, mixed, nfs or local, PREFIX=$(PREFIX); \`apus lab down\` removes it"
 	@echo "make bench    run the default benchmarks (about 20 minutes), or continue an interrupted run; ONLY=name and SKIP=name select benchmarks, RUNS=12 sets the number of pairs"

@@ -15,11 +15,11 @@ struct Simulate: AsyncParsableCommand {
             """)
 
     @Option(
-        help: "The simulation to run: log (replication), cluster (votes and partitions), failover, ceph (RBD fencing), watchdog or all.")
+        help: "The simulation: log (replication), cluster (votes), failover, ceph (RBD fencing), watchdog, checkpoint or all.")
     var storm = Storm.all
     @Option(help: "The seed to replay, or the first seed of a batch.") var seed: UInt64 = 0
     @Option(help: "The number of seeds. A batch of several seeds runs on all cores.") var seeds: Int = 1
-    @Option(help: "The steps with faults per seed. A step is one event (log, ceph), 100 ms (cluster, watchdog) or 20 ms (failover).")
+    @Option(help: "Steps with faults per seed: one event (log, ceph, checkpoint), 100 ms (cluster, watchdog) or 20 ms (failover).")
     var steps: Int = 5_000
 
     func validate() throws {
@@ -88,10 +88,10 @@ struct Simulate: AsyncParsableCommand {
 
 /// Which rules a seed is played against.
 enum Storm: String, ExpressibleByArgument, CaseIterable, Sendable {
-    case log, cluster, failover, ceph, watchdog, all
+    case log, cluster, failover, ceph, watchdog, checkpoint, all
 
     /// The storms in it, one by one.
-    var kinds: [Storm] { self == .all ? [.log, .cluster, .failover, .ceph, .watchdog] : [self] }
+    var kinds: [Storm] { self == .all ? [.log, .cluster, .failover, .ceph, .watchdog, .checkpoint] : [self] }
 
     func run(_ seed: UInt64, _ steps: Int, _ isTraced: Bool) -> StormOutcome {
         switch self {
@@ -100,6 +100,7 @@ enum Storm: String, ExpressibleByArgument, CaseIterable, Sendable {
         case .failover: FailoverStorm.run(seed: seed, steps: steps, isTraced: isTraced)
         case .ceph: BlocklistStorm(seed: seed, steps: steps, isTraced: isTraced).outcome
         case .watchdog: WatchdogStorm(seed: seed, steps: steps, isTraced: isTraced).outcome
+        case .checkpoint: CheckpointStorm(seed: seed, steps: steps, isTraced: isTraced).outcome
         }
     }
 }

@@ -63,6 +63,7 @@ struct EventCodeTests {
         events += try DirectoryUserTests.events()
         events += try FirewallStateTests.events()
         events += try PassthroughRulesTests.events()
+        events += try StandbyLogTests.events()
         // A cluster is created at level 1.
         #expect(
             Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue))

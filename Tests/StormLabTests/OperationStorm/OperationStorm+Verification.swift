@@ -81,8 +81,9 @@ extension OperationStorm {
                 found.append("\(vm) has changed")
             }
             if let problem = vm.problem(with: status) { found.append("\(vm) \(problem) (\(status.note ?? "no note"))") }
-            let hosts = lab.nodes.flatMap { node in node.processes(of: status.machine.definition.id).map { _ in node.name as NodeName? } }
-            if hosts != (status.state == .stopped ? [] : [status.owner]) { found.append("\(vm) is \(status.state), with QEMU on \(hosts)") }
+            let hosts = lab.nodes.flatMap { node in node.processes(of: status.machine.definition.id).map { _ in node.name } }
+            if hosts.sorted() != status.expectedHosts { found.append("\(vm) is \(status.state), with QEMU on \(hosts)") }
+            if let problem = status.standbyProblem { found.append("\(vm) \(problem)") }
         }
         let library = try await client.call(Endpoints.images)
         found += library.filter { $0.digest == nil }.map { "\($0.name) is incomplete (\($0.note ?? "no note"))" }

@@ -24,7 +24,9 @@ struct StormOperation {
         (self.name, self.isLong, self.isApplicable, self.run) = (name, isLong, isApplicable, run)
     }
 
-    static let onVMs = power + disks + encryption + firewall + memory + devices + snapshots + copies + maintenance + onBackends + onCeph
+    static let onVMs =
+        power + disks + encryption + firewall + memory + devices + faultTolerance + snapshots + copies + maintenance + onBackends
+        + onCeph
     static let all = onVMs + onImages
 
     static let onImages: [Self] = [
@@ -70,8 +72,8 @@ struct StormOperation {
             let settings = "memory=\(memory)MiB vcpus=\(vcpus) minMemory=\(minimum.map { "\($0)MiB" } ?? "none")"
             try await call.apus("vm set \(call.vm) \(settings)") {
                 let definition = $0.planned ?? $0.machine.definition
-                // That operation changes the same settings.
-                let isOverwritten = call.storm.calls["limit-memory"]?.vm === call.vm
+                // These operations change the same settings.
+                let isOverwritten = ["limit-memory", "fault-tolerance"].contains { call.storm.calls[$0]?.vm === call.vm }
                 return definition.vcpus == vcpus && (isOverwritten || definition.memoryMiB == memory && definition.minMemoryMiB == minimum)
             }
         },
