@@ -9,3 +9,7 @@ extension ProtectionStatus.State: Described {}
 extension ProtectionStatus: Described {}
 extension FailureImpact: Described {}
 extension ProtectionReport: Described {}
+extension RecoveryStatus.Outcome: Described {}
+extension RecoveryStatus: Described {}
+extension FaultToleranceStatus.State: Described {}
+extension FaultToleranceStatus: Described {}

@@ -5,7 +5,7 @@ import SeededRandom
 /// Goal: the volume and the clients of a fault-tolerant VM see one history, and the VM has a standby again when all is repaired.
 ///
 /// Method: the real log commands, placement and state machines decide for one VM on three nodes. Nodes lose power, stall or are cut off,
-/// links fail, processes crash, and commands reach the log late or too early. A fence is one step here, because ``FailoverStorm`` covers it.
+/// links fail, processes crash, and commands reach the log late or too early. A fence is one step, because ``FailoverStorm`` covers it.
 public struct CheckpointStorm: Sendable {
     /// A deliberate flaw, which the storm must detect.
     public enum Defect: CaseIterable, Sendable {
