@@ -115,6 +115,15 @@ struct FaultToleranceRulesTests {
         #expect(cluster.state.standbyWarnings(aboutPausing: cluster.two, facts: cluster.facts) == [])
     }
 
+    @Test("A standby needs the accelerator and the CPU vendor of its source")
+    mutating func compatibility() throws {
+        for id in [cluster.one, cluster.three] { cluster.facts[id]?.acceleration = .kvm }
+        cluster.facts[cluster.one]?.cpuVendor = "GenuineIntel"
+        cluster.facts[cluster.three]?.cpuVendor = "AuthenticAMD"
+        let reason = try destination()
+        #expect(reason.contains("node2 cannot use kvm") && reason.contains("node3 has AuthenticAMD CPUs"))
+    }
+
     @Test("The node of a failed standby is the last choice")
     mutating func failedNode() throws {
         #expect(try destination() == "node2")

@@ -115,6 +115,8 @@ struct StandbyLogTests {
         var (larger, described, disabled) = (machine, machine, machine.definition)
         larger.definition.memoryMiB *= 2
         described.definition.description = "The database."
+        var moved = machine
+        moved.extents["root"] = Extent(disk: StateFixture.dataDisk, byteOffset: 9 << 30, byteCount: 1 << 30)
         disabled.isFaultTolerant = nil
         let lost = ClusterCommand.nodeDown(node: one, presence: .lost, reason: "r")
         let owners = ["node1", "node3"].map { NodeName(unchecked: $0) }
@@ -126,6 +128,7 @@ struct StandbyLogTests {
             ([.changeOwner(change: OwnerChange(machine: name, from: one, to: one, epoch: 2, cause: .reconciliation))], .operation),
             ([.changeMachine(machine: larger)], .reconfigured), ([.planMachine(machine: name, definition: disabled)], .reconfigured),
             ([.setPolicy(machine: name, policy: MachinePolicy(possibleOwners: owners))], .reconfigured),
+            ([.changeMachine(machine: moved)], .reconfigured),
             ([lost], nil), ([.nodeDown(node: three, presence: .lost, reason: "r")], nil), ([.changeMachine(machine: described)], nil),
             ([.changePower(machine: name, epoch: 1, change: .pause)], nil), ([.pauseNode(node: one, drain: true, reason: "r")], nil),
         ]

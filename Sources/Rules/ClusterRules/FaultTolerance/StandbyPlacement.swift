@@ -29,6 +29,11 @@ extension ClusterState {
             if let needed = facts[vm.owner]?.acceleration, !(node.accelerations ?? [node.acceleration]).contains(needed) {
                 return "\(node.node) cannot use \(needed.rawValue)"
             }
+            if let source = facts[vm.owner], source.acceleration == .kvm, let needed = source.cpuVendor, let vendor = node.cpuVendor,
+                vendor != needed
+            {
+                return "\(node.node) has \(vendor) CPUs, but the guest runs on \(needed) CPUs"
+            }
             guard node.memoryAvailableMiB < neededMiB else { return nil }
             return "\(node.node) has \(max(node.memoryAvailableMiB, 0)) MiB of free memory, but the standby needs \(neededMiB) MiB"
         }

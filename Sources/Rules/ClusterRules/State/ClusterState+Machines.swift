@@ -60,8 +60,10 @@ extension ClusterState {
         try checkNetworks(of: new.definition, before: old.machine.definition)
         try checkEncryption(of: new, replacing: old.machine)
         try checkFaultTolerance(of: old) { $0.machine = new }
-        // The standby has the devices that the VM had when it was built.
-        if old.checkpointStandby != nil, new.definition.hardware != old.machine.definition.hardware {
+        // The standby has the devices and the disks that the VM had when it was built.
+        if old.checkpointStandby != nil,
+            new.definition.hardware != old.machine.definition.hardware || new.namedExtents != old.machine.namedExtents
+        {
             dropStandby(of: new.name, .reconfigured, at: place)
         }
         machines[new.name]?.machine = new
