@@ -261,8 +261,8 @@ let package = Package(
         library(
             "Node/VMProcess",
             [
-                "ByteStreams", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "Executors", "MachineRules",
-                "MigrationRules", "NBDClient", "NodeContext", "NodeHost", "QEMU", "QMP", "SwitchoverFrames", logging,
+                "ByteStreams", "Checkpoints", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "Executors",
+                "MachineRules", "MigrationRules", "NBDClient", "NodeContext", "NodeHost", "QEMU", "QMP", "SwitchoverFrames", logging,
             ]),
         library(
             "Node/VMMigration",
@@ -273,15 +273,15 @@ let package = Package(
         library(
             "Node/VMFaultTolerance",
             [
-                "Checkpoints", "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "MachineRules", "NodeClient", "NodeContext",
-                "NodeHost", "NodeStorage", "QEMU", "QMP", "VMMigration", "VMProcess", logging,
+                "Checkpoints", "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "MachineRules", "Membership", "NodeClient",
+                "NodeContext", "NodeHost", "NodeStorage", "QEMU", "QMP", "SharedDisks", "VMProcess", logging,
             ]),
         library(
             "Node/VMRuntime",
             [
                 "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles", "Executors", "MachineRules",
                 "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext", "NodeHost", "NodeStorage", "QEMU", "QMP",
-                "Restic", "SharedDisks", "SwitchoverFrames", "VMDefinitions", "VMMigration", "VMProcess", logging,
+                "Restic", "SharedDisks", "SwitchoverFrames", "VMDefinitions", "VMFaultTolerance", "VMMigration", "VMProcess", logging,
             ]),
         library(
             "Node/ConnectionReset",

@@ -462,6 +462,7 @@ enum Samples {
             [endedMigration], plan, createRequest, initializeRequest, volume, drainVolume, volumeStep, StopMachineRequest(force: true),
             allocation, machine, offer, ready, BitmapDelivery(migration: id, disk: "root", offset: 0, bytes: Data([1]), isLast: true),
             ConnectionLists([ConnectionList(vm: id, epoch: 2, process: "n1 7 9", sequence: 3, adapters: ["lan": Data([16, 1])])]),
+            StandbyOffer(generation: 12, incoming: offer),
             resume, resumed, delivery, delivered, DiscardRequest(reason: "cancelled"), incoming,
             PeerLeaseRequest(node: fenceOrder.node, votesVersion: 3),
             linkTest, fenceOrder, fenceReply, check, error, changeRequest, deletedMachine, [deletedMachine], restoreRequest, backup,

@@ -26,16 +26,19 @@ actor GuestClock {
         lag = isBooting ? .zero : Self.longPause
     }
 
-    func follow(_ event: QMPEvent.Kind) {
+    /// - Parameter isCheckpointing: Whether the guest is paused many times a second. A pause then does not cancel an update.
+    func follow(_ event: QMPEvent.Kind, isCheckpointing: Bool = false) {
         switch event {
         case .stop:
             pausedAt = pausedAt ?? .now
-            cancel()
+            if !isCheckpointing { cancel() }
         case .resume:
             if let pausedAt { lag += ContinuousClock.now - pausedAt }
             pausedAt = nil
+            if isCheckpointing, lag < Self.longPause { return }
             cancel()
-            if lag >= Self.longPause { update = Task { await self.set() } }
+            if lag >= Self.longPause { update = Task { await self.set(logLevel: isCheckpointing ? .debug : .info) } }
+            if isCheckpointing { lag = .zero }
         default: break
         }
     }
@@ -43,7 +46,7 @@ actor GuestClock {
     /// Cancels a pending update.
     func cancel() { update?.cancel() }
 
-    private func set() async {
+    private func set(logLevel: Logger.Level) async {
         var problem = "The guest agent does not respond."
         attempts: for await _ in ticks(every: Self.delay, isExact: true).prefix(Self.attempts) {
             do { guard try await monitor.isAgentThere else { return } } catch {
@@ -53,7 +56,7 @@ actor GuestClock {
             switch await GuestAgent.setClock(at: agentSocket, within: .seconds(5)) {
             case .set:
                 if !Task.isCancelled { lag = .zero }
-                return logger.info("guest clock set")
+                return logger.log(level: logLevel, "guest clock set")
             case .failed(let reason):
                 problem = reason
                 break attempts

@@ -50,6 +50,7 @@ extension LocalMachine {
             let room = isThin ? machine.room(of: disk.name) : disk.byteCount
             let name = isThin ? DiskAttachment.fileNode(of: device.id) : device.id
             guard let node = nodes.first(where: { $0.nodeName == name }), node.image.virtualSizeBytes < room else { continue }
+            try requireDirectDevices()
             guard try await monitor.reopen(name, as: device.blockNodeOptions, among: nodes) else { continue }
             if !isThin { try await monitor.execute(.blockResize(nodeName: name, to: room)) }
         }
@@ -60,6 +61,13 @@ extension LocalMachine {
         try await monitor.hotAdd(toMatch: definition)
         noteFollowed(machine)
         try await resizeThinDisks()
+    }
+
+    /// A disk or adapter that is opened beside the checkpoint relay would release output that no standby has.
+    private func requireDirectDevices() throws {
+        guard process.usesCheckpointRelay else { return }
+        throw UnsavableDevices(
+            description: "The disks and adapters of \(machine.name) cannot change while it runs with fault tolerance. Restart the VM.")
     }
 
     private func isBeingCopied(_ id: String) async throws -> Bool {
@@ -136,6 +144,7 @@ extension LocalMachine {
     }
 
     private func plug(_ device: MachineDevice, among present: Set<String>) async throws {
+        try requireDirectDevices()
         // What an attempt left that broke off.
         try await removeBackends(of: device.id)
         do {

@@ -1,3 +1,4 @@
+import Checkpoints
 import ClusterModel
 import Executors
 import Foundation
@@ -20,7 +21,7 @@ package actor LocalMachine {
     package nonisolated let monitor: QMPClient
     package nonisolated let channels: OpenChannels
     private let logger: Logger
-    package private(set) var guest: ObservedGuest
+    package internal(set) var guest: ObservedGuest
     private var needs: Set<Need>
     /// It was killed and its process is still there: it waits in the kernel, and may write until it is gone.
     package private(set) var isEnding = false
@@ -92,10 +93,15 @@ package actor LocalMachine {
         let local = LocalMachine(
             machine: machine, process: process, monitor: monitor, state: state, storageProbe: storageProbe, logger: logger)
         await local.watch()
-        guard state != .unknown else { return local }
-        await local.poller.replace(with: GuestInfo(startedAt: Date()))
-        // Limits are neither on the command line nor in the migration stream.
-        do { if machine.definition.hasDiskLimits { try await local.applyDiskLimits(of: machine.definition) } } catch {
+        do {
+            guard state != .unknown else {
+                try await local.adoptCheckpoints()
+                return local
+            }
+            await local.poller.replace(with: GuestInfo(startedAt: Date()))
+            // Limits are neither on the command line nor in the migration stream.
+            if machine.definition.hasDiskLimits { try await local.applyDiskLimits(of: machine.definition) }
+        } catch {
             await local.detach()
             throw error
         }
@@ -155,8 +161,10 @@ package actor LocalMachine {
         watcher = Task { [weak self, clock, poller] in
             for await event in events {
                 await self?.follow(event.kind)
-                await clock.follow(event.kind)
-                await poller.follow(event)
+                let isCheckpointing = await self?.isCheckpointing == true
+                await clock.follow(event.kind, isCheckpointing: isCheckpointing)
+                // The pause of a checkpoint must not cancel a poll.
+                if !isCheckpointing || event.kind != .stop && event.kind != .resume { await poller.follow(event) }
             }
             await clock.cancel()
             await poller.cancel()
@@ -199,6 +207,9 @@ package actor LocalMachine {
 
     /// Lets the guest run, and waits until it does.
     package func run() async throws {
+        try await checkpointRelay?.setPaused(false)
+        // QEMU resumes the guest at the end of a checkpoint. `cont` could resume it in the middle of one.
+        if isCheckpointing { return guest.obeyed(isHalted: false) }
         try await monitor.execute(.cont)
         // One that sleeps takes no notice, and QEMU before 8.2 moves it to where nothing can wake it. Guests cannot sleep since ``HardwareLayout/wakeful``.
         if try await monitor.execute(.queryStatus).status == .suspended { try await monitor.execute(.systemWakeup) }
@@ -222,6 +233,9 @@ package actor LocalMachine {
     /// Stops the guest's processors; its memory stays.
     package func pause() async throws {
         try await monitor.execute(.stop)
+        try await checkpointRelay?.setPaused(true)
+        // A checkpoint may have resumed the guest in between.
+        if isCheckpointing { try await monitor.execute(.stop) }
         guest.obeyed(isHalted: true)
     }
 

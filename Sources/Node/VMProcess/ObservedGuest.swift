@@ -20,11 +20,16 @@ package struct ObservedGuest {
     private var isStarved = false
     /// A refused request is being repeated; until it is known whether that helped, nothing else is said of it.
     var isRetrying = false
+    /// QEMU stops and resumes the guest for every checkpoint, so ``isHalted`` follows only the requests of the node service.
+    var isCheckpointing = false { didSet { hasCheckpointed = true } }
+    /// A checkpoint may have resumed a guest that has shut down or crashed.
+    private var hasCheckpointed = false
 
     init(_ name: VMName, state: VMRunState) { (self.name, self.state) = (name, state) }
 
     package mutating func follow(_ event: QMPEvent.Kind) {
         switch event {
+        case .stop where isCheckpointing, .resume where isCheckpointing: break
         case .stop:
             isHalted = true
             if state == .running { state = .paused }
@@ -40,6 +45,7 @@ package struct ObservedGuest {
             note = "The guest shut down."
         // With any other action QEMU has done something about it, and the guest goes on.
         case .guestPanicked(action: "pause"): breakDown(.guestPanicked)
+        case .guestPanicked(action: "run") where hasCheckpointed: breakDown(.guestPanicked)
         case .watchdog(action: "pause") where lacksPages: isStarved = true
         case .watchdog(action: "pause"): breakDown(.watchdog)
         case .migration(.postcopyPaused): lacksPages = true
@@ -75,8 +81,12 @@ package struct ObservedGuest {
     /// What matters for ownership, from what QEMU says now and what it has forgotten.
     package mutating func condition(_ status: QMPRunState, _ transfer: QMPMigrationStatus, hasRefusedDisk: Bool) -> QEMUCondition {
         if status == .watchdog, isStarved { return .paused }
+        if hasCheckpointed, hasShutDown { return .shutdown }
+        if hasCheckpointed, let breakdown { return .broken(breakdown) }
+        if isCheckpointing, [.running, .paused, .colo, .finishMigrate, .preLaunch].contains(status) { return isHalted ? .paused : .running }
         let condition = QEMUCondition(
-            runState: status.name, transfer: transfer.name, hasShutDown: hasShutDown, breakdown: breakdown, hasRefusedDisk: hasRefusedDisk)
+            runState: status.name, transfer: (isCheckpointing ? .notStarted : transfer).name, hasShutDown: hasShutDown,
+            breakdown: breakdown, hasRefusedDisk: hasRefusedDisk)
         // The event may have come while nobody listened, and of an internal error there is none.
         if case .broken(let why) = condition { breakdown = why }
         return condition

@@ -41,6 +41,8 @@ package struct Launch: Sendable {
     package var relay: ReceivingRelay?
     /// The running process that the new one is to replace. The new one gets its user, the spare taps, and its memory if both share it.
     package var predecessor: MachineProcess?
+    /// QEMU is the standby of a fault-tolerant VM. Its relay neither writes nor sends frames until a takeover.
+    package var isCheckpointStandby = false
 
     package init(
         machine: VirtualMachine, folder: MachineFolder, layout: HardwareLayout, generationID: UUID?, acceleration: Acceleration,
@@ -79,6 +81,7 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
 
     package func start(_ launch: Launch, origins: @Sendable (MachineUser) async throws -> [String: String]) async throws -> MachineProcess {
         let (machine, definition, folder) = (launch.machine, launch.machine.definition, launch.folder)
+        try await prepareFaultTolerance(launch)
         let user = if let old = launch.predecessor { old.user } else { try await host.users.claim(folder, for: definition.id) }
         let taps = definition.interfaces.indices.map { launch.predecessor == nil ? definition.tap($0) : definition.tap($0).alternate }
         let attachments = try await openDisks(machine, user)
@@ -96,6 +99,10 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
                 taps: Dictionary(zip(definition.interfaces.map(\.name), taps.map(\.name))) { $1 }, seed: await seed(of: definition)?.image,
                 kernelNetworkFeatures: host.kernelNetworkFeatures, isIncoming: launch.isIncoming)
             settings.vhostNet = host.hypervisor.vhostNet
+            if definition.isFaultTolerant == true {
+                try await CheckpointWiring(definition, in: folder, attachments: attachments, taps: settings.taps)
+                    .start(for: user, isStandby: launch.isCheckpointStandby, redirecting: &settings)
+            }
             settings.loadsMemory = launch.loadsMemory
             settings.generationID = launch.generationID
             let memory = try sharedMemory(for: launch, user)
@@ -109,6 +116,7 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
             return process
         } catch {
             await filters
+            await killCheckpointRelay(of: machine, in: folder)
             if launch.predecessor == nil { await removeAdapters(of: machine) }
             throw error
         }
@@ -172,7 +180,24 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
         }
     }
 
+    /// Checks the version of QEMU, and kills a relay that has outlived its QEMU and can still write.
+    private func prepareFaultTolerance(_ launch: Launch) async throws {
+        if launch.machine.definition.isFaultTolerant == true, !FaultTolerance.supports(qemuVersion: host.qemuVersion) {
+            throw error(
+                .refused,
+                "\(launch.machine.name) is fault-tolerant and needs QEMU \(FaultTolerance.minimumQEMUVersion) or later, but \(node) has "
+                    + "QEMU \(host.qemuVersion). Update QEMU, or run: apus vm set \(launch.machine.name) faultTolerance=no")
+        }
+        if MachineProcess.adopt(folder: launch.folder) == nil { try await launch.folder.killCheckpointRelay() }
+    }
+
+    /// A relay that remains blocks the next start or handover of the VM, which reports it.
+    private func killCheckpointRelay(of machine: VirtualMachine, in folder: MachineFolder) async {
+        do { try await folder.killCheckpointRelay() } catch { warn("failed to stop a checkpoint relay", machine, error) }
+    }
+
     package func cleanUp(after machine: VirtualMachine, in folder: MachineFolder) async {
+        await killCheckpointRelay(of: machine, in: folder)
         await removeAdapters(of: machine)
         await MachineProcess.endCompanions(in: folder)
         scopes.remove(machine.name)

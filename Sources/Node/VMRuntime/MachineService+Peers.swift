@@ -9,6 +9,7 @@ import NodeHost
 import NodeStorage
 import QEMU
 import Synchronization
+import VMFaultTolerance
 import VMMigration
 import VMProcess
 
@@ -74,6 +75,7 @@ extension MachineService: PeerOperations {
                     + "Try again when a migration has finished.")
         }
         try await awaitDeparture(of: name)
+        try await tools.standbys?.discard(name)
         // The owner begins anew, so what it sent before is worth nothing; that it did not say so was the network's fault.
         if let stale = await roster[name]?.stored.incoming, stale.source == offer.source, stale.migration != offer.migration {
             logger.notice("discarding a stale incoming VM for a new migration", metadata: ["vm": "\(name)"])

@@ -12,6 +12,7 @@ extension MachineService {
         ownerRoutes,
         peerRoutes,
         powerRoutes,
+        standbyRoutes,
         Route.channels { try await $0.openChannel($1, of: $2, isPassedOn: $3) },
     ].flatMap { (group: [Route<MachineService>]) in group }
 

@@ -12,6 +12,7 @@ import NodeStorage
 import QEMU
 import Synchronization
 import VMDefinitions
+import VMFaultTolerance
 import VMMigration
 import VMProcess
 
@@ -38,7 +39,7 @@ package struct MachineService: MachinePart, OwnerRouting {
         let launcher = QEMULauncher(environment: environment, host: host, networks: networks, devices: devices) { machine, user in
             try await storage.attachments(of: machine, for: user, images: environment.registry.state?.images ?? [:])
         }
-        let tools = MachineTools(
+        var tools = MachineTools(
             environment: environment, storage: storage, host: host, store: try MachineStore(stateFolder: configuration.directories.state),
             roster: MachineRoster(), departures: Departures(configuration: configuration, jobs: environment.jobs, logger: logger),
             networks: networks, devices: devices,
@@ -46,6 +47,7 @@ package struct MachineService: MachinePart, OwnerRouting {
             heartbeat: HeartbeatProcess(
                 runtime: configuration.directories.runtime, usesKernelDisks: storage.usesKernelDisks, logger: logger),
             secondSite: secondSite, writeBarrier: { await volumes?.quiesce($0) ?? false })
+        if volumes != nil { tools.standbys = try StandbyHost(environment: environment, storage: storage, launcher: launcher) }
         self.tools = tools
         self.volumes = volumes
         firewalls = launcher.firewalls
@@ -78,6 +80,10 @@ package struct MachineService: MachinePart, OwnerRouting {
             group.addTask { await tools.memoryManager.run(on: self) }
             group.addTask { await firewalls.run() }
             group.addTask { await tools.devices.run(on: self) }
+            if let standbys = tools.standbys {
+                group.addTask { await standbys.run() }
+                group.addTask { await DropNotices(environment: environment, storage: storage).run() }
+            }
             await group.waitForAll()
         }
     }

@@ -25,6 +25,8 @@ public struct MachineHostSettings: Hashable, Sendable {
     public var origins: [String: String] = [:]
     /// In place of ``taps``.
     public var isolatedNetwork: IsolatedNetwork?
+    /// The sockets of the checkpoint relay in place of ``taps``, by ``VMInterface/name``; nil without a relay.
+    public var relayedAdapters: [String: RelayedAdapter]?
     /// What the host offers to network adapters.
     public var vhostNet = VhostNet.unavailable(reason: "not requested")
     /// The VM generation ID. ``HardwareLayout/generationID`` requires it, and earlier layouts ignore it.
@@ -220,6 +222,7 @@ private struct Builder {
         // Windows reads such a timer all the time, which costs a virtual machine more than it gives.
         if isWindows { board += ",hpet=off" }
         if definition.firmware == .uefi { board += ",pflash0=firmware-code,pflash1=firmware-variables" }
+        if host.relayedAdapters != nil { board += RelayedAdapter.machineOption }
         add("-machine", board)
         // 256 MiB of translated code is plenty for one guest; QEMU would take up to 1 GiB.
         add("-accel", hasKVM ? "kvm" : "tcg,thread=multi,tb-size=256")
@@ -386,6 +389,9 @@ private struct Builder {
         let interface = definition.interfaces[index]
         if let network = host.isolatedNetwork {
             return add(MachineDevice(interface: index, of: definition, on: network.options(isFirst: index == 0), adapters))
+        }
+        if let relayed = host.relayedAdapters?[interface.name] {
+            return add(MachineDevice(interface: index, of: definition, on: relayed.options, adapters))
         }
         guard let tap = host.taps[interface.name] else { throw .noTap(definition.name, interface: interface.name) }
         add(MachineDevice(interface: index, of: definition, tap: tap, adapters))

@@ -23,6 +23,8 @@ public struct MachineProcess: Sendable {
     public let continuesGuest: Bool
     /// Whether the guest's boot memory is ``SharedMemory``.
     public let hasSharedMemory: Bool
+    /// Whether it reaches its disks and taps through a checkpoint relay.
+    public let usesCheckpointRelay: Bool
     /// The installed QEMU.
     public static let program = "/usr/bin/qemu-system-x86_64"
 
@@ -32,6 +34,7 @@ public struct MachineProcess: Sendable {
         self.handle = handle
         opensTargetItself = arguments.contains { $0.contains("\"driver\":\"iscsi\"") }
         hasSharedMemory = SharedMemory.isUsed(in: arguments)
+        usesCheckpointRelay = RelayedAdapter.isUsed(in: arguments)
         layout = HardwareLayout(arguments: arguments)
         generationID = GenerationIDDevice.id(in: arguments)
         acceleration = zip(arguments, arguments.dropFirst()).contains { $0 == "-accel" && $1 == "kvm" } ? .kvm : .tcg
@@ -92,7 +95,10 @@ public struct MachineProcess: Sendable {
     public var hasEnded: Bool { handle.hasEnded }
 
     /// Stops or continues the whole process with a signal. That needs no monitor, and a suspended QEMU does not answer its monitor.
-    public func setSuspended(_ isSuspended: Bool) { handle.send(isSuspended ? SIGSTOP : SIGCONT) }
+    public func setSuspended(_ isSuspended: Bool) {
+        handle.send(isSuspended ? SIGSTOP : SIGCONT)
+        if usesCheckpointRelay { folder.signalCheckpointRelay(isSuspended ? SIGSTOP : SIGCONT) }
+    }
 
     /// Returns when the process has ended, or when the task is cancelled.
     public func waitForEnd() async { await handle.waitForEnd() }
@@ -145,7 +151,7 @@ extension MachineProcess {
     ) throws(MachineProcessError) -> MachineProcess {
         try folder.requireNoProcess()
         MachineTPM.end(in: folder)
-        try folder.create(for: user)
+        if !RelayedAdapter.isUsed(in: commandLine.arguments) { try folder.create(for: user) }
         do throws(MachineProcessError) {
             // The storage daemon of the TPM reads the passphrase too.
             for (name, secret) in commandLine.secrets { try folder.write(Array(secret.utf8), to: name, for: user) }

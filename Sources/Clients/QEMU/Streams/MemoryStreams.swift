@@ -8,9 +8,17 @@ public enum RelayCargo: Hashable, Sendable, CaseIterable {
     case memory
     /// The maps of thin disks that the source cannot write itself (Docs/decisions/0025-thin-disks-are-qcow2-in-extents.md).
     case disks
+    /// The link between the checkpoint relays of a fault-tolerant VM (decision 0128).
+    case checkpoints
 
     /// Of the names of its files.
-    var prefix: String { self == .memory ? "" : "disks-" }
+    var prefix: String {
+        switch self {
+        case .memory: ""
+        case .disks: "disks-"
+        case .checkpoints: "ft-"
+        }
+    }
 }
 
 /// The ends of memory streams at this node that `apus-relay` carries: QEMU speaks to it by a Unix socket in the machine's folder.

@@ -31,6 +31,8 @@ public struct QMPMigrationParameters: Hashable, Sendable, Codable {
     public var announceMaxMilliseconds: Int?
     public var announceRounds: Int?
     public var announceStepMilliseconds: Int?
+    /// With ``QMPMigrationCapability/colo``, the time after which QEMU requests the next checkpoint.
+    public var checkpointDelayMilliseconds: Int?
 
     public init(
         downtimeLimitMilliseconds: UInt64? = nil, maxBandwidthBytesPerSecond: UInt64? = nil,
@@ -80,5 +82,6 @@ public struct QMPMigrationParameters: Hashable, Sendable, Codable {
         case announceMaxMilliseconds = "announce-max"
         case announceRounds = "announce-rounds"
         case announceStepMilliseconds = "announce-step"
+        case checkpointDelayMilliseconds = "x-checkpoint-delay"
     }
 }

@@ -8,6 +8,9 @@ import SCSI
 public struct HeartbeatSectors: Sendable {
     private static let heartbeatMagic = Array("APUSBEAT".utf8)
     private static let resetMagic = Array("APUSRSET".utf8)
+    private static let dropMagic = Array("APUSDROP".utf8)
+    /// The number of values in a notice of dropped standbys.
+    public static let dropNoticeCapacity = 56
     private static let version: UInt32 = 1
     private let disk: SharedDisk
     private let cluster: UUID
@@ -63,6 +66,20 @@ public struct HeartbeatSectors: Sendable {
         let bytes = try await disk.read(
             byteOffset: VolumeLayout.resetRequestOffset(slot: node.heartbeatSlot), count: Int(VolumeLayout.stride))
         return values(in: bytes[...], Self.resetMagic, node, count: 1)?.first
+    }
+
+    /// Tells an isolated node which standbys of its VMs the log has dropped. The leader repeats it, so it is not flushed.
+    ///
+    /// - Parameter drops: Values other than zero. Those beyond ``dropNoticeCapacity`` are omitted.
+    public func announceDrops(_ drops: [UInt64], to node: NodeID) async throws(SharedDiskError) {
+        let bytes = sector(Self.dropMagic, node, Array(drops.prefix(Self.dropNoticeCapacity)))
+        try await disk.write(byteOffset: VolumeLayout.dropNoticeOffset(slot: node.heartbeatSlot), bytes: bytes, durable: false)
+    }
+
+    /// The values that were last announced to a node.
+    public func announcedDrops(to node: NodeID) async throws(SharedDiskError) -> [UInt64] {
+        let bytes = try await disk.read(byteOffset: VolumeLayout.dropNoticeOffset(slot: node.heartbeatSlot), count: Int(VolumeLayout.stride))
+        return values(in: bytes[...], Self.dropMagic, node, count: Self.dropNoticeCapacity)?.filter { $0 != 0 } ?? []
     }
 
     private func sector(_ magic: [UInt8], _ node: NodeID, _ values: [UInt64]) -> [UInt8] {

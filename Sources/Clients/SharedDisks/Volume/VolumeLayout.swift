@@ -6,6 +6,7 @@ import Foundation
 ///     block 0, 1, 2...     protective MBR, primary GPT header, 1,024 or 8,000 entries
 ///     1 MiB                partition "apus-metadata", 16 MiB:
 ///       + 0, + 4 KiB         two slots of the volume header
+///       + 256 KiB            notices of dropped standbys: 64 sectors, 4 KiB apart
 ///       + 512 KiB            write tests: 128 sectors of zeros, 4 KiB apart
 ///       + 1 MiB              ownership records: 1,024 slots, two copies each, 4 KiB apart
 ///       + 9 MiB              storage heartbeats: 896 slots, 4 KiB apart
@@ -32,6 +33,7 @@ enum VolumeLayout {
     static let smallestDisk = 32 * mebibyte
 
     static func headerOffset(slot: Int) -> UInt64 { metadataOffset + UInt64(slot) * stride }
+    static func dropNoticeOffset(slot: Int) -> UInt64 { metadataOffset + mebibyte / 4 + UInt64(slot % 64) * stride }
     static func writeTestOffset(slot: Int) -> UInt64 { metadataOffset + mebibyte / 2 + UInt64(slot % 128) * stride }
     static func ownershipOffset(slot: Int, copy: Int) -> UInt64 { ownershipOffset + UInt64(slot * 2 + copy) * stride }
     static func heartbeatOffset(slot: Int) -> UInt64 { ownershipOffset + ownershipByteCount + UInt64(slot) * stride }

@@ -16,6 +16,7 @@ extension VMController {
         if departure != nil { conditions.append(.migration) }
         if isMovingBetweenSites { conditions.append(isReceiving ? .handover : .siteMove) }
         if stored.incoming != nil || !isHere { conditions.append(.handover) }
+        if checkpoints.sender != nil { conditions.append(.checkpointing) }
         if stored.importing != nil { conditions.append(.importing) }
         if stored.machine.origin != nil { conditions.append(.liveRestore) }
         if local?.machine.definition.hasHostDevices == true { conditions.append(.passthrough) }
@@ -30,7 +31,10 @@ extension VMController {
 
     /// Why a condition of the VM keeps an operation from running now; nil if none does.
     func obstacle(to operation: VMOperation) async -> String? {
-        func blocks(_ condition: VMActivity) -> Bool { ![.run, .finishFirst].contains(operation.admission(during: condition)) }
+        func blocks(_ condition: VMActivity) -> Bool {
+            let admission = operation.admission(during: condition)
+            return condition == .checkpointing ? admission == .refuse : ![.run, .finishFirst].contains(admission)
+        }
         // A power-off must not depend on the log.
         let entry = blocks(.standby) || blocks(.interruptedRevert) ? await logEntry : nil
         // An operation that needs a complete revert also needs a completely restored recovery point.
@@ -60,6 +64,7 @@ extension VMController {
             }
         }
         if let obstacle = await obstacle(to: operation) { throw error(.refused, obstacle) }
+        try await suspendCheckpoints(for: operation)
         if operation.access >= .disks { try await revokeHandover() }
         if operation.access >= .diskContent { copies.revision += 1 }
         if operation.access >= .disks, let local { try await requireActiveDisks(local) }
@@ -85,7 +90,7 @@ extension VMController {
 
     /// Cancels a migration or a site move if the rule says so, and waits for its end. ``admit(_:)`` refuses if it has not ended.
     func cancelMigration(for operation: VMOperation, within timeout: Duration) async {
-        guard localConditions.contains(where: { operation.admission(during: $0) == .cancel }) else { return }
+        guard localConditions.contains(where: { $0 != .checkpointing && operation.admission(during: $0) == .cancel }) else { return }
         do { _ = try await requestCancellation() } catch { return log("cannot cancel a migration", error, .debug) }
         await changes.wait(within: timeout) { !isMigrating }
     }

@@ -7,6 +7,7 @@ import MachineRules
 import Membership
 import NodeContext
 import NodeStorage
+import QEMU
 import VMProcess
 
 /// The owner's part in a ``PendingStart``: it reports that the guest runs, or releases a VM that it cannot start (decision 0095).
@@ -108,7 +109,8 @@ extension VMController {
         guard entry.pendingStart != nil, entry.owner == registry.nodeID, entry.savedState == nil, let state = await local?.state,
             state == .running || state == .paused && entry.isPaused == true, await mayRun(since: stored.epoch)
         else { return nil }
-        return .changeStart(machine: name, epoch: entry.epoch, change: .running)
+        let hasContinued = entry.pendingStart?.standbyGeneration != nil && local?.process.continuesGuest == true
+        return .changeStart(machine: name, epoch: entry.epoch, change: hasContinued ? .continued : .running)
     }
 
     /// Completes the pending start without delay. If that fails, the node's periodic report repeats it.

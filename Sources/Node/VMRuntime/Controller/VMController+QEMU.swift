@@ -9,6 +9,7 @@ import NodeContext
 import NodeHost
 import NodeStorage
 import QEMU
+import VMFaultTolerance
 import VMProcess
 
 /// The machine's QEMU on this node: built, found again after a restart of the service, and ended.
@@ -18,6 +19,7 @@ extension VMController {
 
     private func runQEMU(of machine: VirtualMachine) async throws {
         if try await revokeHandover() { _ = try await ownedRecord() }
+        try await dropStandby()
         if let entry = await logEntry {
             try await cancelSiteMove(of: entry)
             if let image = entry.savedState { return try await launch(from: image) }
@@ -113,6 +115,7 @@ extension VMController {
     ///
     /// A process that is being launched is skipped. Its monitor accepts one client, so connecting here would block the launch.
     func adopt() async {
+        do { try await tools.standbys?.release(name) } catch { return log("cannot adopt the standby of a VM yet", error) }
         // For the same reason, a second caller waits for the attempt in progress, which has a timeout.
         if let attempt = adoption {
             await changes.wait(within: nil) { adoption != attempt || local != nil }
@@ -130,6 +133,7 @@ extension VMController {
             local = found
             notes.ranHere = true
             logger.info("adopted", metadata: ["vm": "\(name)", "pid": "\(process.processID)"])
+            await recoverCheckpoints()
             // What the service before this one was copying. If that cannot be done now, whoever does something to the machine does it first.
             do { try await found.thawAfterCopy() } catch { log("a guest may still be frozen", error, .error) }
             do { try await found.clearAwayCopies() } catch { log("failed to clean up a disk copy", error) }
@@ -151,9 +155,10 @@ extension VMController {
             try await local.end()
         } else if let process = unreachableProcess {
             try await process.kill()
-        } else {
+        } else if !folder.hasCheckpointRelay {
             return
         }
+        try await folder.killCheckpointRelay()
         await clearAwayHost(of: stored.machine)
         local = nil
     }

@@ -176,6 +176,8 @@ extension VMController {
         if held(in: state).isForeign(inLog, on: id) {
             // From here on apus-diskd knows no disk of it any more.
             storage.detached(machine)
+            // It would repeat its writes under the next registration, also without QEMU.
+            do { try await folder.killCheckpointRelay() } catch { throw ForeignQEMU(machine: name, reason: "\(error)") }
             if let process, !process.hasEnded {
                 // At once: a QEMU that may say good-bye writes first what it knows of a thin disk.
                 do { try await process.kill() } catch { throw ForeignQEMU(machine: name, reason: "\(error)") }

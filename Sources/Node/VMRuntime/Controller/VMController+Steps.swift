@@ -34,6 +34,7 @@ extension VMController {
     }
 
     private func carryOut(_ step: MachineStep, _ life: MachineLife) async throws {
+        if step == .start || step == .rest { try await releaseLastOutput() }
         switch step {
         case .wait: return
         case .care:
@@ -135,6 +136,7 @@ extension VMController {
         let pending = await logEntry?.pendingStart
         // The leader selects the next node.
         guard pending?.release == nil else { return }
+        if try await continueFromCheckpoint() { return }
         let breakdown = await local?.breakdown
         let isSaved = await logEntry?.savedState != nil
         let isNewTestCopy = await logEntry?.replication?.role == .test && !notes.ranHere

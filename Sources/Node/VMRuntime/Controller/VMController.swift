@@ -8,6 +8,7 @@ import MachineRules
 import NodeContext
 import NodeHost
 import QEMU
+import VMFaultTolerance
 import VMMigration
 import VMProcess
 
@@ -27,6 +28,7 @@ actor VMController: ManagedVM {
             if local !== oldValue {
                 cancelCopy(because: "its QEMU process has ended")
                 followProcessMemory()
+                followCheckpointRelay()
             }
             tools.processChanges.put(())
             changes.signal()
@@ -50,6 +52,7 @@ actor VMController: ManagedVM {
     var siteMove = SiteMoveActivity() { didSet { changes.signal() } }
     var copies = DiskCopies()
     var memoryNotes = MemoryNotes()
+    var checkpoints = CheckpointNotes()
 
     /// What the node remembers of it, also over restarts of its service.
     struct Notes {
@@ -119,6 +122,7 @@ actor VMController: ManagedVM {
         get async {
             let guest = await local?.guestInfo
             let guestRequests = await pendingGuestRequests
+            let faultTolerance = await checkpoints.sender?.status(in: registry.state)
             let hasEnlargedQueues = await local?.poller.hasEnlargedQueues == true
             var (state, note) = (rest.state, rest.note)
             if let local {
@@ -144,6 +148,7 @@ actor VMController: ManagedVM {
             status.devices = tools.devices.assignments.status(of: stored.machine.definition.id)
             status.hasEnlargedQueues = hasEnlargedQueues ? true : nil
             status.qemu = local?.qemuStatus
+            status.faultTolerance = faultTolerance
             status.generationID = local?.process.generationID
             return status
         }
@@ -209,6 +214,7 @@ actor VMController: ManagedVM {
     func close() async {
         copies.erasure?.task.cancel()
         await LiveRestore.endShowing(self)
+        await checkpoints.sender?.close()
         await local?.detach()
     }
 
@@ -250,6 +256,7 @@ actor VMController: ManagedVM {
         if stored.machine.isIncomplete == true { return await finishIncomplete() }
         if stored.siteMove != nil || inLog?.replication?.hasPendingMove == true { await tools.secondSite.recoverMove(of: self) }
         guard let inLog, inLog.owner == registry.nodeID else { return }
+        await maintainStandby(inLog)
         if queue.lock.isFree { await Snapshots.finishInterrupted(self) }
         if local == nil, !isMigrating, Self.hasDueRemovals(inLog), queue.lock.isFree {
             await ifFree(for: .step) { await completeRemovals() }

@@ -55,6 +55,10 @@ enum DiskConversion {
         guard !disks.isEmpty else {
             throw vm.error(.refused, "These disks of \(vm.name) are already \(request.isThin ? "thin" : "thick").")
         }
+        if request.isThin, machine.definition.isFaultTolerant == true {
+            throw vm.error(
+                .refused, "\(vm.name) is fault-tolerant and needs thick disks. First run: apus vm set \(vm.name) faultTolerance=no")
+        }
         for disk in disks {
             guard try await vm.storage.open(disk, of: machine).thinImage?.snapshots().isEmpty != false else {
                 throw vm.error(.refused, "Disk \(disk.name) of \(vm.name) has snapshots, which would be lost. Delete them first.")

@@ -59,6 +59,7 @@ package enum Reconfiguration {
         let isActive = vm.process != nil || inLog.isActive
         if let obstacle = current.templateObstacle(toBecoming: wanted, isActive: isActive) { throw vm.error(.refused, obstacle) }
         try await check(vm, wanted, named: request.definition.name, inLog.machine, isRunning: vm.local != nil)
+        try await vm.checkFaultTolerance(of: wanted, replacing: inLog, isRunning: vm.process != nil || inLog.savedState != nil)
 
         // A saved guest keeps its devices until it boots again.
         let noPlugs = inLog.savedState.map { _ in PluggablePlaces(disks: 0..<0, interfaces: 0..<0) }
@@ -331,7 +332,8 @@ package enum Reconfiguration {
 extension MachineProcess {
     /// The slots that support hot-plugging.
     func plugs(for definition: VMDefinition) -> PluggablePlaces {
-        MachineDevice.pluggablePlaces(of: definition, layout).map { PluggablePlaces(disks: $0.disks, interfaces: $0.interfaces) }
-            ?? PluggablePlaces(disks: 0..<0, interfaces: 0..<0)
+        // The devices of a checkpoint relay are fixed.
+        let places = usesCheckpointRelay ? nil : MachineDevice.pluggablePlaces(of: definition, layout)
+        return places.map { PluggablePlaces(disks: $0.disks, interfaces: $0.interfaces) } ?? PluggablePlaces(disks: 0..<0, interfaces: 0..<0)
     }
 }

@@ -10,6 +10,7 @@ import Membership
 import NodeContext
 import NodeHost
 import NodeStorage
+import VMFaultTolerance
 
 /// Has the machines of this node follow its quorum and the configuration of its cluster. It tells their controllers what has changed; what that means for a
 /// machine is the controller's to know.
@@ -315,7 +316,7 @@ actor ClusterFollower: MachinePart {
         for (name, creation) in making where roster[name] != nil && known[creation.id]?.owner != id { creation.abort() }
         return try await withThrowingTaskGroup(of: UUID?.self) { group in
             for controller in roster.all.values { group.addTask { try await controller.endIfForeign(known, in: state, on: id) } }
-            var open = Set(making.values.map(\.id))
+            var open = Set(making.values.map(\.id)).union(tools.standbys?.machineIDs ?? [])
             for try await machine in group { if let machine { open.insert(machine) } }
             try tools.secondSite.fenceOutdatedWrites(known)
             return open

@@ -6,6 +6,7 @@ import NodeHost
 import NodeStorage
 import QEMU
 import SharedDisks
+import VMFaultTolerance
 import VMMigration
 import VMProcess
 
@@ -36,6 +37,8 @@ package struct MachineTools: Sendable {
         let disk = try await storage.knownDisk(volume)
         _ = try await disk.read(byteOffset: 0, count: disk.blockByteCount)
     }
+    /// The standbys of other nodes' VMs; nil with a fixed list of nodes.
+    var standbys: StandbyHost?
 
     /// The runtime directory of a VM.
     func folder(of name: VMName) -> MachineFolder {

@@ -7,13 +7,15 @@ import NodeContext
 import NodeHost
 import NodeStorage
 import Synchronization
+import VMFaultTolerance
 
 /// What nodes have for machines.
 extension MachinePart {
     package nonisolated func memory() async throws(APIError) -> HostMemory {
         let percent = await registry.state?.memoryPercent ?? MemoryPromise.usual
         let claims = tools.memoryManager.claims
-        let commitments = await roster.askActive { await $0.promise }.values.compactMap(\.self)
+        var commitments = await roster.askActive { await $0.promise }.values.compactMap(\.self)
+        if let standbys = tools.standbys { commitments += standbys.commitments(in: await registry.state) }
         var memory: HostMemory
         do { memory = try HostMemory(commitments: commitments, percent: percent, limit: configuration.vmMemory?.mebibytes) } catch {
             throw translate(error, while: "Reading the host's memory")
@@ -34,6 +36,7 @@ extension MachinePart {
         facts.condition = await environment.condition.current(with: facts)
         facts.condition?.deviceFaults = devices.faults
         facts.condition?.memoryFaults = tools.memoryManager.faults
+        facts.condition?.standbyGenerations = tools.standbys?.generations
         return facts
     }
 
