@@ -449,7 +449,7 @@ let package = Package(
                 "NodeContext",
                 "NodeHost",
                 "NodeIdentity", "NodeMonitoring", "NodeStorage", "NodeUsers", "RecoveryPoints", "SeededRandom", "VMBackup", "VMProcess",
-                "MachineRules", "Processes", "VMImporter", "VMReplication", "VMRuntime", logging,
+                "MachineRules", "Processes", "QMP", "VMImporter", "VMReplication", "VMRuntime", logging,
             ]),
         tests(
             "MembershipTests",
@@ -476,7 +476,10 @@ let package = Package(
         tests("KernelDisksTests", ["TestSupport", "ClusterModel", "KernelDisks", "SCSI", "SharedDisks"]),
         tests(
             "QEMUTests",
-            ["TestSupport", "ClusterAPI", "ClusterModel", "QEMU", "QMP", "SeededRandom", "SwitchoverFrames", "UnixSockets", "VMProcess"]),
+            [
+                "TestSupport", "Checkpoints", "ClusterAPI", "ClusterModel", "QEMU", "QMP", "SeededRandom", "SwitchoverFrames",
+                "UnixSockets", "VMProcess",
+            ]),
         tests(
             "SwitchoverFramesTests",
             ["TestSupport", "ClusterAPI", "ClusterModel", "ConnectionReset", "QEMU", "SeededRandom", "SwitchoverFrames"]),

@@ -39,4 +39,22 @@ struct HeartbeatSectorTests {
         target.edit { $0.bytes[(10 << 20) + 40] ^= 1 }
         #expect(try await sectors.heartbeats(of: nodes).count == 2)
     }
+
+    @Test("A notice of dropped standbys reaches only its node and cluster, and has a limit", arguments: [512, 4_096])
+    func dropNotices(blockByteCount: Int) async throws {
+        let target = MemoryTarget([1: MemoryTarget.disk(blockByteCount: blockByteCount)])
+        let disk = try await SharedDisk.attach(try #require(LogicalUnitNumber(1)), of: target)
+        let volume = try await ClusterSharedVolume.initialize(disk, label: "csv1", cluster: "office", force: false)
+        let sectors = HeartbeatSectors(on: disk, cluster: UUID(), timeout: .seconds(5))
+        // These nodes share a sector.
+        let (node, neighbor) = (try #require(NodeID(rawValue: 1)), try #require(NodeID(rawValue: 65)))
+        #expect(try await sectors.announcedDrops(to: node) == [])
+        try await sectors.announceDrops([7, .max], to: node)
+        #expect(try await sectors.announcedDrops(to: node) == [7, .max])
+        #expect(try await sectors.announcedDrops(to: neighbor) == [])
+        #expect(try await HeartbeatSectors(on: disk, cluster: UUID(), timeout: .seconds(5)).announcedDrops(to: node) == [])
+        try await sectors.announceDrops(Array(1...100), to: neighbor)
+        #expect(try await sectors.announcedDrops(to: neighbor) == Array(1...UInt64(HeartbeatSectors.dropNoticeCapacity)))
+        #expect(try await sectors.belong(toVolume: volume.id))
+    }
 }

@@ -16,6 +16,7 @@ import { bandwidth, bytes, listed, percent } from '../words/numbers.js'
 import { drainLabel, readinessLabel } from '../words/policy.js'
 import { roleText } from '../words/replication.js'
 import { DynamicMemory } from './dynamic-memory.js'
+import { FaultTolerance } from './fault-tolerance.js'
 import { Guest } from './guest.js'
 import { System } from './machine-hardware.js'
 import { HostDevices } from './passthrough.js'
@@ -45,6 +46,7 @@ export function MachineSummary({ machine }) {
       h('section',
         h('h2.subhead', 'Availability', mayEdit && h('a', { href: pageOf('machines', name, 'policy') }, 'High availability')),
         h(Availability, { machine, canMove: !hasOneNode(cluster) })),
+      h(FaultTolerance, { machine }),
       h(DynamicMemory, { machine }),
       hostDevicesOf(machine.machine.definition).length > 0 && h(HostDevices, { machine }),
       isOn(machine) && h(Guest, { guest: machine.guest })),

@@ -2,6 +2,7 @@ import { h, together } from '../parts/element.js'
 import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
+import { recoveryCondition } from '../words/fault-tolerance.js'
 import {
   impactCondition, protectionCondition, protectionDetails, protectionKinds, protectionLabels, protectionSummary,
 } from '../words/protection.js'
@@ -15,7 +16,11 @@ export function ProtectionTable({ protection }) {
   return h('table.protection', h('tbody', protectionKinds.map(kind => h('tr', { key: kind },
     h('th', { scope: 'row' }, protectionLabels[kind]),
     h('td', h(ConditionText, { is: protectionCondition(kind, protection[kind]) })),
-    h('td', linked(protectionDetails(kind, protection[kind], now)))))))
+    h('td', linked(protectionDetails(kind, protection[kind], now, protection.recovery?.outcome === 'continues'))))),
+  protection.recovery && h('tr',
+    h('th', { scope: 'row' }, 'Fault tolerance'),
+    h('td', h(ConditionText, { is: recoveryCondition(protection.recovery) })),
+    h('td', linked(protection.recovery.reason)))))
 }
 
 /**

@@ -42,6 +42,6 @@ export function WhatIf() {
           h('tbody', [...answer.machines].sort((a, b) => rank(a) - rank(b) || byName(a.name, b.name)).map(vm => h('tr', { key: vm.name },
             h('th', { scope: 'row' }, h('a', { href: pageOf('machines', vm.name) }, vm.name)),
             h('td.less', vm.node),
-            h('td', h(ConditionText, { is: vm.outcome === 'restarts' ? (vm.cause ? warning : moving)(`Restarts on ${vm.destination}`) : outcomes[vm.outcome] })),
+            h('td', h(ConditionText, { is: vm.outcome === 'restarts' ? (vm.cause ? warning : moving)(`${vm.keepsMemory ? 'Continues' : 'Restarts'} on ${vm.destination}`) : outcomes[vm.outcome] })),
             h('td', linked(vm.reason))))))))
 }

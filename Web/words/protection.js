@@ -54,8 +54,8 @@ export function protectionCondition(kind, { state }) {
  * @param {ProtectionKind} kind
  * @param {ProtectionStatus} status
  */
-export const protectionDetails = (kind, { destination, newestAt, reason }, now = Date.now()) => [
-  destination && `Restarts on ${destination} if its node fails.`,
+export const protectionDetails = (kind, { destination, newestAt, reason }, now = Date.now(), continues = false) => [
+  destination && `${continues ? 'Continues' : 'Restarts'} on ${destination} if its node fails.`,
   newestAt && `The newest ${kind === 'backup' ? 'good backup' : 'recovery point'} is ${age(newestAt, now)} old.`,
   reason,
 ].filter(Boolean).join(' ')
@@ -71,7 +71,8 @@ export function protectionSummary(vm) {
   const kindsIn = (/** @type {ProtectionStatus['state']} */ state) => protectionKinds.filter(kind => vm[kind].state === state)
   const [lost] = kindsIn('unprotected')
   if (lost) return lost === 'failover' ? bad('No failover') : warning(`${protectionLabels[lost]} at risk`)
-  if (kindsIn('unknown').length) return unknown('Unknown')
+  if (vm.recovery?.outcome === 'reboots') return warning('No standby')
+  if (kindsIn('unknown').length || vm.recovery?.outcome === 'unknown') return unknown('Unknown')
   const [pending] = kindsIn('pending')
   if (pending) return waiting(`${protectionLabels[pending]} pending`)
   const working = kindsIn('protected')

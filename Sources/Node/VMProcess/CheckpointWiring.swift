@@ -60,6 +60,10 @@ package struct CheckpointWiring: Sendable {
         try await settings.folder.startCheckpointRelay(
             arguments: client.arguments(isStandby: isStandby), readySocket: paths.control, for: user)
         try await client.configure(devices)
+        redirect(&settings)
+    }
+
+    func redirect(_ settings: inout MachineHostSettings) {
         settings.attachments = disks
         settings.firmwareVariables = firmwareVariables
         settings.relayedAdapters = adapters

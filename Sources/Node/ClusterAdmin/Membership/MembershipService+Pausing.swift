@@ -12,6 +12,8 @@ extension MembershipService {
         let node = try await self.node(named: target)
         // A host that shuts down stops the VMs that cannot leave it.
         if request.drain, request.untilUp != true { try await requireDrainable(node, restartsVMs: request.restartsVMs == true) }
+        // A host that shuts down does not wait for the facts of the other nodes.
+        let warnings = request.untilUp == true ? [] : try await standbyWarnings(aboutPausing: node.id)
         let (context, engine, by) = (context, context.engine, requester)
         let resume: @Sendable (Job) async throws(APIError) -> Void = { (_) async throws(APIError) in
             _ = try await self.resumeNode(target, ResumeNodeRequest(failback: false))
@@ -20,6 +22,7 @@ extension MembershipService {
             request.drain ? .drainNode : .pauseNode, of: target.rawValue, goal: request.drain ? nil : .paused(name: target),
             isUrgent: request.untilUp == true, cancel: request.drain ? resume : nil
         ) { report in
+            for warning in warnings { await report("Warning: \(warning)") }
             let from = await engine.configuration()?.lastEventID ?? 0
             try await engine.propose(
                 .pauseNode(
@@ -28,6 +31,12 @@ extension MembershipService {
             guard request.drain else { return "\(target) is paused and accepts no new VMs. Its current VMs keep running." }
             return try await Self.awaitDrained(node, since: from, context, report)
         }
+    }
+
+    /// Names the VMs that lose their standby for as long as the node is paused.
+    private func standbyWarnings(aboutPausing node: NodeID) async throws(APIError) -> [String] {
+        guard let state = await registry.state, state.standbyMemoryMiB(on: node) > 0 else { return [] }
+        return state.standbyWarnings(aboutPausing: node, facts: try await machines.factsOfMembers(in: state))
     }
 
     /// Refuses a drain that can never complete, before the node is paused.

@@ -67,20 +67,23 @@ enum ProtectionText {
         sections.append(impacts.text(none: ""))
         var vms = Table("VM", "FAILOVER", "BACKUP", "REPLICA")
         for vm in report.machines where listsVMs {
-            vms.add(vm.name.rawValue, brief(vm.failover, now), brief(vm.backup, now), brief(vm.replica, now))
+            vms.add(vm.name.rawValue, brief(vm.failover, now, vm.recovery), brief(vm.backup, now), brief(vm.replica, now))
         }
         return (sections + [vms.text(none: "")]).filter { !$0.isEmpty }.joined(separator: "\n\n")
     }
 
     /// The rows of `apus vm show`.
     static func rows(_ vm: VMProtection, now: Date) -> [(String, String?)] {
-        [("Failover", vm.failover), ("Backup", vm.backup), ("Replica", vm.replica)].map { label, status in
-            (label, brief(status, now) + (status.reason.map { ". \($0)" } ?? ""))
+        var rows: [(String, String?)] = [("Failover", vm.failover), ("Backup", vm.backup), ("Replica", vm.replica)].map { label, status in
+            (label, brief(status, now, vm.recovery) + (status.reason.map { ". \($0)" } ?? ""))
         }
+        if let recovery = vm.recovery { rows.insert(("  Guest", FaultToleranceText.recovery(recovery)), at: 1) }
+        return rows
     }
 
-    private static func brief(_ status: ProtectionStatus, _ now: Date) -> String {
-        let details = [status.destination.map { "restarts on \($0)" }, status.newestAt.map { "\(age(now.timeIntervalSince($0))) old" }]
+    private static func brief(_ status: ProtectionStatus, _ now: Date, _ recovery: RecoveryStatus? = nil) -> String {
+        let verb = recovery?.outcome == .continues ? "continues" : "restarts"
+        let details = [status.destination.map { "\(verb) on \($0)" }, status.newestAt.map { "\(age(now.timeIntervalSince($0))) old" }]
         return ([status.state.rawValue] + details.compactMap(\.self)).joined(separator: ", ")
     }
 

@@ -26,7 +26,9 @@ struct CloneMachine: RemoteCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
-        let original = try await client.machine(name).machine.definition
+        let source = try await client.machine(name)
+        Console.warn(aboutSuspending: source)
+        let original = source.machine.definition
         let definition = original.copy(named: new)
         let request = CreateMachineRequest(definition: definition, volume: volume, copyOf: name)
         if detach.isSet {

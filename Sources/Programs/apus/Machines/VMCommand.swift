@@ -145,6 +145,7 @@ struct VMCommand: AsyncParsableCommand {
                 ("Shared memory", status.sharedMemoryText),
                 ("Virtio queues", status.hasEnlargedQueues == true ? "enlarged; QEMU 11.1 or later requires a stop and a start" : nil),
             ]
+            pairs += FaultToleranceText.rows(of: status)
             pairs += DynamicMemoryText.rows(of: status)
             pairs += [
                 (

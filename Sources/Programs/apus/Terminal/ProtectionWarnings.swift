@@ -7,6 +7,12 @@ extension Console {
     static func warn(_ warnings: [String]?) {
         for warning in warnings ?? [] { progress("Warning: \(warning)\n") }
     }
+
+    /// Warns if the VM has a standby, which the operation drops.
+    static func warn(aboutSuspending status: VMStatus?) {
+        guard let status, status.faultTolerance?.standby != nil else { return }
+        warn([FaultTolerance.suspensionWarning(about: status.machine.name)])
+    }
 }
 
 extension NodeClient {
@@ -16,6 +22,9 @@ extension NodeClient {
     func warn(about change: ProtectionImpactRequest) async {
         Console.warn((try? await call(Endpoints.protectionImpact, body: change))?.warnings)
     }
+
+    /// Warns if an operation is about to drop the standby of a VM. The operation itself reports a VM that cannot be read.
+    func warnAboutSuspension(of name: VMName) async { Console.warn(aboutSuspending: try? await machine(name)) }
 
     /// Warns if no node could start the VM. The command proceeds without the warning if the check fails, as it does on an older node.
     ///
@@ -40,6 +49,7 @@ extension NodeClient {
     /// Warns if no node could start the changed VM, and shows the backup plans that it would leave with its new tags.
     func warn(aboutChanging old: VMDefinition, to new: VMDefinition) async {
         if old != new { await warnIfUnableToStart(new, showsNotes: old.hostDevices != new.hostDevices) }
+        if old.isFaultTolerant == true { await warnAboutSuspension(of: old.name) }
         if old.tags != new.tags { await warnAboutRuleSets(changing: old, to: new) }
         guard !Set(old.tags ?? []).isSubset(of: new.tags ?? []) else { return }
         await warn(about: ProtectionImpactRequest(tags: [old.name.rawValue: new.tags ?? []]))

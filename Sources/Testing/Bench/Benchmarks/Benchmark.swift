@@ -32,6 +32,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     case failoverHeld = "failover-witness-held"
     case failoverTaken = "failover-witness-taken"
     case connectionReset = "connection-reset"
+    case faultTolerance = "fault-tolerance"
     case failoverUnderLoad = "failover-bulk-io"
     case cephFailover = "ceph-failover"
     case hyperconvergedFailover = "ceph-failover-hyperconverged"
@@ -98,6 +99,7 @@ enum Benchmark: String, CaseIterable, Sendable {
         case .commit, .commitMany: .commit
         case .manyNodes, .manyVMs: .largeCluster
         case .failoverHeld, .failoverTaken, .failoverUnderLoad, .connectionReset: .failover
+        case .faultTolerance: .faultTolerance
         case .cephFailover: .cephFailover
         case .hyperconvergedFailover: .hyperconverged
         case .cephDisk: .cephVMs
@@ -112,7 +114,7 @@ enum Benchmark: String, CaseIterable, Sendable {
 
 /// Benchmarks that share labs. One stage after the other: a lab that is up takes some of the machine also when it is idle.
 enum Stage: CaseIterable, Sendable {
-    case machines, cephVMs, localVMs, directoryVMs, stream, commit, failover, cephFailover, hyperconverged
+    case machines, cephVMs, localVMs, directoryVMs, stream, commit, failover, faultTolerance, cephFailover, hyperconverged
     case sites, largeDisks, largeCluster, rules
 }
 
@@ -186,6 +188,11 @@ extension Stage {
                     return try await bench.rows(benchmark, isTaken: benchmark == .failoverTaken)
                 }
             }
+        case .faultTolerance:
+            let programs = try await BenchPrograms.build(settings.tools)
+            defer { programs.remove() }
+            let bench = try await FaultToleranceBench.up(settings, programs)
+            for benchmark in wanted { try await measure(benchmark) { try await bench.rows(benchmark) } }
         case .cephFailover, .hyperconverged:
             let bench = CephFailoverBench(settings: settings)
             for benchmark in wanted {
