@@ -233,7 +233,7 @@ struct FaultToleranceLabTests {
     }
 
     private static func hostHasOlderQEMU() async throws -> Bool {
-        let version = try await Command.check(["qemu-system-x86_64", "--version"]).drop { !$0.isNumber }.prefix { !$0.isWhitespace }
+        let version = try await checkProgram(["qemu-system-x86_64", "--version"]).drop { !$0.isNumber }.prefix { !$0.isWhitespace }
         return !FaultTolerance.supports(qemuVersion: String(version))
     }
 

@@ -355,7 +355,7 @@ interface FailureForecast {
   failedNodes: string[]  // The nodes that are assumed to fail.
   hasQuorum: boolean  // Whether the remaining nodes would have quorum.
   isQuorumUnknown?: boolean  // True if hasQuorum is false only because a fact is unknown.
-  machines: ({ cause?: 'policy' | 'possible-owners' | 'incompatible' | 'capacity' | 'device' | 'no-node' | 'storage' | 'network' | 'system-disk' | 'quorum' | 'fencing' | 'unknown', destination?: string, name: string, node: string, outcome: 'down' | 'unknown' | 'pauses' | 'restarts' | 'stays' | 'stopped', reason?: string })[]  // The effect on each VM, sorted by name.
+  machines: ({ cause?: 'policy' | 'possible-owners' | 'incompatible' | 'capacity' | 'device' | 'no-node' | 'storage' | 'network' | 'system-disk' | 'quorum' | 'fencing' | 'unknown', destination?: string, keepsMemory?: boolean, name: string, node: string, outcome: 'down' | 'unknown' | 'pauses' | 'restarts' | 'stays' | 'stopped', reason?: string })[]  // The effect on each VM, sorted by name.
   summary: string  // The effect on the cluster. It names no VMs.
 }
 
@@ -1199,6 +1199,7 @@ interface VMProtection {
   backup: ProtectionStatus
   failover: ProtectionStatus
   name: string
+  recovery?: { outcome: 'continues' | 'reboots' | 'unknown', reason?: string }  // Whether the guest would continue or reboot after a node failure. Absent unless the VM is running and fault-tolerant.
   replica: ProtectionStatus
 }
 
@@ -1223,6 +1224,7 @@ interface VMStatus {
   dynamicMemory?: { assignedMiB: number, balloon: 'untested' | 'working' | 'failed', demandMiB?: number, isPaused: boolean, problem?: string, residentMiB: number }  // Memory of a running VM that has a minimum. Otherwise absent.
   epoch: number  // Counter of ownership changes.
   failoverSource?: string  // Failed node from which the VM is failing over. Absent once the guest runs.
+  faultTolerance?: { checkpointBytes?: number, intervalMilliseconds?: number, pauseMilliseconds?: number, problem?: string, standby?: string, state: 'starting' | 'copying' | 'synchronized' | 'unprotected' }  // Standby and checkpoints of a running VM that is fault-tolerant. Otherwise absent.
   generationID?: string  // VM generation ID. It changes when the VM is rolled back or copied. Absent if the guest has no such device.
   guest?: GuestInfo  // What the running guest reports. The guest controls these values, so treat them as untrusted.
   guestRequests?: { isThawPending?: boolean, shutdown?: 'stop' | 'restart' | 'drain', shutdownExpiresAt?: string }  // Shutdown and thaw requests that the guest has not completed.
