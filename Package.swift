@@ -161,7 +161,7 @@ let package = Package(
         // What the node service and apus-diskd say to each other.
         library("Clients/DataPath", ["ClusterModel", "DurableFiles", "Executors", "SCSI", "UnixSockets"]),
         // The checkpoints of a fault-tolerant VM: QEMU's stream, the link between two relays, and their control protocol.
-        library("Clients/Checkpoints", ["ClusterModel", "Executors", "UnixSockets"]),
+        library("Clients/Checkpoints", ["Executors", "UnixSockets"]),
         library("Clients/SharedDisks", ["ClusterModel", "CZlib", "DurableFiles", "Executors", "SCSI", crypto]),
         library("Clients/ClusterStore", ["ClusterModel", "DurableFiles", "Executors", grdb]),
         library("Clients/SwitchoverFrames", ["CPacketSocket", "ClusterModel", "Executors"]),
@@ -207,7 +207,7 @@ let package = Package(
         library("Node/MemoryRelay", ["COpenSSL", "UnixSockets"]),
 
         // The process that holds the output of a fault-tolerant VM until its standby has the checkpoint. It outlives the node service.
-        library("Node/CheckpointRelay", ["CEpoll", "CheckpointRules", "Checkpoints", "NBD", "UnixSockets"]),
+        library("Node/CheckpointRelay", ["CLocalDisk", "CheckpointRules", "Checkpoints", "Executors", "NBD", "NBDClient", "UnixSockets"]),
 
         // The process that writes the storage heartbeat, and suspends guests if the node service cannot. It outlives the node service.
         library(
@@ -423,6 +423,9 @@ let package = Package(
                 "SharedDisks", "UnixSockets",
             ]),
         tests("MemoryRelayTests", ["TestSupport", "MemoryRelay", "NodeIdentity", "SeededRandom", "UnixSockets"]),
+        tests(
+            "CheckpointTests",
+            ["TestSupport", "Checkpoints", "Lab", "NBDClient", "Processes", "QMP", "SeededRandom", "apus-checkpoint", logging]),
         tests("CloudInitSeedTests", ["TestSupport", "CloudInitSeed", "ClusterModel"]),
         tests("DiskImagesTests", ["TestSupport", "Checksums", "DiskImages", "Executors", "Processes", "SeededRandom", subprocess]),
         tests("SourceDisksTests", ["DiskImages", "Executors", "Lab", "Processes", "SeededRandom", "SourceDisks", "SourceHosts"]),
@@ -526,7 +529,8 @@ let package = Package(
 // An optimised program can fail where the same one without optimisation does not. So what carries the guests' data is optimised also in a debug
 // build. All else is not, which takes a third of the time.
 let dataPath = [
-    "Ceph", "DataPath", "DataPathServer", "EmulatedDisks", "ISCSI", "NBD", "RecoveryPoints", "SCSI", "SharedDisks", "apus-diskd",
+    "Ceph", "CheckpointRelay", "Checkpoints", "DataPath", "DataPathServer", "EmulatedDisks", "ISCSI", "NBD", "RecoveryPoints", "SCSI",
+    "SharedDisks", "apus-diskd",
 ]
 for target in package.targets where dataPath.contains(target.name) {
     target.swiftSettings?.append(.unsafeFlags(["-O"], .when(configuration: .debug)))

@@ -10,7 +10,7 @@ die() { echo "make package: $*" >&2; exit 1; }
 source=$folder/source
 rm -rf "$source" "$folder"/lab "$folder"/*.{deb,changes,buildinfo}
 mkdir -p "$source/programs"
-for program in apus apusd apus-diskd apus-heartbeat apus-relay apus-watchdog apus-lab-client; do
+for program in apus apusd apus-checkpoint apus-diskd apus-heartbeat apus-relay apus-watchdog apus-lab-client; do
   [ -x "$programs/$program" ] || die "there is no program $programs/$program"
   cp "$programs/$program" "$source/programs/"
 done

@@ -12,7 +12,7 @@ libraries=(Foundation FoundationInternationalization FoundationEssentials _Found
 group=(-Xlinker --start-group)
 for library in "${libraries[@]}"; do group+=(-Xlinker "-l$library"); done
 group+=(-Xlinker --end-group)
-for program in apus apusd apus-diskd apus-heartbeat apus-relay apus-watchdog apus-lab-client; do
+for program in apus apusd apus-checkpoint apus-diskd apus-heartbeat apus-relay apus-watchdog apus-lab-client; do
   case $program in apus-lab-client) module=LabClient ;; *) module=${program//-/_} ;; esac
   swiftc -static-stdlib -emit-executable -o "$programs/$program" "@$build/$program.product/Objects.LinkFileList" \
     -Xlinker --defsym -Xlinker "main=${module}_main" -lstdc++ -ldl -lm -lz -lpam "${group[@]}" 2>&1 | { grep -v 'mktemp. is dangerous' || :; }

@@ -16,7 +16,9 @@ public enum CheckpointError: Error, Hashable, Sendable, Codable, CustomStringCon
     case io(operation: String, reason: String)
 
     /// The error of the last system call on this thread.
-    public static func system(_ operation: String) -> CheckpointError { .io(operation: operation, reason: String(cString: strerror(errno))) }
+    public static func system(_ operation: String) -> CheckpointError {
+        .io(operation: operation, reason: String(cString: strerror(errno)))
+    }
 
     /// The cause, without a final period.
     public var description: String {

@@ -40,7 +40,8 @@ public struct SharedBytes: Sendable {
         withBuffer { target in other.withBuffer { target.copyMemory(from: UnsafeRawBufferPointer($0)) } }
     }
 
-    var start: UnsafeMutableRawPointer { storage.start + offset }
+    /// The first byte. The pointer is valid only while this value exists.
+    public var start: UnsafeMutableRawPointer { storage.start + offset }
 
     // Sendable because shared ranges do not change.
     private final class Storage: @unchecked Sendable {

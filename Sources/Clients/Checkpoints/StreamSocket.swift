@@ -72,7 +72,9 @@ public final class StreamSocket: Sendable {
     public func write(_ bytes: [UInt8]) throws(CheckpointError) {
         var done = 0
         while done < bytes.count {
-            done += try transfer { bytes[done...].withUnsafeBytes { Glibc.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) } }
+            done += try transfer {
+                bytes[done...].withUnsafeBytes { Glibc.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }
+            }
         }
     }
 

@@ -72,6 +72,8 @@ public struct CheckpointStatus: Hashable, Sendable, Codable {
     public var isPaused = false
     /// The last checkpoint of this generation that the source has released, or that the standby has received.
     public var checkpoint: UInt64 = 0
+    /// The last checkpoint of this generation that the source has captured.
+    public var capturedCheckpoint: UInt64 = 0
     /// The generation from which this relay has taken over.
     public var resumedGeneration: UInt64?
     /// Absent on a standby, and before the first checkpoint.
