@@ -64,10 +64,13 @@ public struct LabTools: Hashable, Sendable, Codable {
         return whole
     }
 
+    /// The release for ``system(of:hasCeph:)`` whose QEMU supports fault tolerance.
+    public static let faultToleranceRelease = "trixie-backports"
+
     /// A folder with another release of Debian, for ``LabDescription/systems``; made first if need be, which takes minutes and a network. Needs the sources.
     ///
     /// - Parameters:
-    ///   - release: Its codename.
+    ///   - release: Its codename. With the suffix `-backports`, the system has the QEMU of its backports.
     ///   - hasCeph: Also installs the daemons and libraries of Ceph.
     public func system(of release: String, hasCeph: Bool = false) async throws(LabError) -> String {
         let packages = hasCeph ? "ceph-node" : "node"
