@@ -66,7 +66,7 @@ public struct CheckpointStatus: Hashable, Sendable, Codable {
     public var generation: UInt64?
     /// Why this generation transfers no more checkpoints.
     public var failure: Failure?
-    /// The disk error that the relay is retrying.
+    /// The disk error that the relay is retrying, or a request that has taken more than five seconds.
     public var diskProblem: String?
     /// Whether a pause is requested. See ``CheckpointRelayControl/setPaused(_:)``.
     public var isPaused = false

@@ -49,13 +49,27 @@ public struct DiskOperation: Sendable {
     public static func runs(of operations: [DiskOperation]) -> [Range<Int>] {
         var runs: [Range<Int>] = []
         var start = 0
-        var changed: [String: DisjointRanges] = [:]
-        for (index, operation) in operations.enumerated() where !operation.range.isEmpty {
-            if changed[operation.disk, default: DisjointRanges()].insert(operation.range) { continue }
+        var splitter = RunSplitter()
+        for (index, operation) in operations.enumerated() where splitter.beginsRun(operation) {
             runs.append(start..<index)
-            (start, changed) = (index, [operation.disk: DisjointRanges(sorted: [operation.range])])
+            start = index
         }
         return start < operations.count ? runs + [start..<operations.count] : runs
+    }
+}
+
+/// Finds the boundaries of ``DiskOperation/runs(of:)`` while the operations arrive.
+public struct RunSplitter: Sendable {
+    private var changed: [String: DisjointRanges] = [:]
+
+    /// Begins the first run.
+    public init() {}
+
+    /// Adds an operation, and returns whether it overlaps the current run, and so begins the next one.
+    public mutating func beginsRun(_ operation: DiskOperation) -> Bool {
+        if operation.range.isEmpty || changed[operation.disk, default: DisjointRanges()].insert(operation.range) { return false }
+        changed = [operation.disk: DisjointRanges(sorted: [operation.range])]
+        return true
     }
 }
 

@@ -1,4 +1,5 @@
 import Checkpoints
+import Glibc
 
 /// The data path of one fault-tolerant VM on one node (decision 0128).
 ///
@@ -35,7 +36,9 @@ public final class CheckpointRelay: Sendable {
     /// Serves QEMU and the node service until a listening socket fails.
     public func run() throws(CheckpointError) {
         let diskListener = try StreamListener(path: paths.disks)
-        let controlListener = try StreamListener(path: paths.control)
+        // The socket gets its name only when it accepts connections.
+        let controlListener = try StreamListener(path: paths.control + ".new")
+        guard rename(paths.control + ".new", paths.control) == 0 else { throw .system("creating \(paths.control)") }
         startThread("disks") { [disks] in
             do throws(CheckpointError) {
                 while true {
@@ -55,6 +58,7 @@ public final class CheckpointRelay: Sendable {
         let reply: CheckpointReply
         do throws(CheckpointError) {
             try perform(socket.receive(json: CheckpointRequest.self))
+            disks.publishProblem()
             reply = .done(status: status.current)
         } catch { reply = .failed(error: error) }
         // A client that is gone repeats its request.
@@ -99,7 +103,7 @@ public final class CheckpointRelay: Sendable {
 
     /// Opens the same disks at their current locations.
     private func reopen(_ current: [CheckpointDisk]) throws(CheckpointError) {
-        guard Set(current.map(\.name)) == Set(disks.exports.map(\.name)) else {
+        guard Set(current.map(\.name)) == disks.names else {
             throw .rejected("disks cannot be added or removed while the VM has a standby")
         }
         try disks.open(current)

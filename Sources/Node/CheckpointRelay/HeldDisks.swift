@@ -1,6 +1,7 @@
 import Checkpoints
 import Executors
 import NBD
+import Synchronization
 
 /// The disks of the VM, and the operations that have not reached the volume yet.
 ///
@@ -24,24 +25,56 @@ final class HeldDisks: Sendable {
         /// The sealed operations, followed by those of the current interval.
         var held: [DiskOperation] = []
         var sealedCount = 0
-        var unsealedCost = 0
+        var interval = Interval()
         /// Exists while the VM has a standby.
         var onAlert: (@Sendable (Alert) -> Void)?
 
-        var acceptsChanges: Bool { mode != .draining && unsealedCost <= Checkpoint.byteLimit }
+        var acceptsChanges: Bool { mode != .draining && interval.cost <= Checkpoint.byteLimit }
     }
 
-    private static let earlyCheckpointCost = 64 << 20
+    /// The work that the release of the current interval will cause.
+    private struct Interval {
+        private(set) var cost = 0
+        private var count = 0
+        /// Each flush and each run waits for the volume once.
+        private var waits = 0
+        private var runs = RunSplitter()
+
+        mutating func add(_ operation: DiskOperation) {
+            cost += operation.cost
+            count += 1
+            if operation.isFlush || runs.beginsRun(operation) { waits += 1 }
+        }
+
+        /// Held operations complete much faster than real ones. An early checkpoint bounds the time for which frames wait for them.
+        var alert: Alert? {
+            if cost > Checkpoint.byteLimit { return .full }
+            return cost >= 64 << 20 || count >= 2_048 || waits >= 128 ? .filling : nil
+        }
+    }
+
+    /// A request to the volume that has not ended.
+    private struct Request {
+        let disk: String
+        let began = ContinuousClock.now
+        var error: String?
+    }
+
+    private static let slowRequestSeconds = 5
     /// The time that QEMU itself would wait for a restart of `apus-diskd`.
     private static let reconnectTimeout = Duration.seconds(60)
 
     private let state: Monitor<State>
     private let status: StatusPublisher
+    private let requests = Mutex<[UInt64: Request]>([:])
+    private let lastRequest = Atomic<UInt64>(0)
 
     init(isStandby: Bool, status: StatusPublisher) {
         state = Monitor(State(mode: isStandby ? .standby : .passing))
         self.status = status
     }
+
+    var names: Set<String> { state.read { Set($0.disks.keys) } }
 
     /// The current exports.
     var exports: [NBDExport] { state.read { $0.disks.values.map(\.export) } }
@@ -79,21 +112,21 @@ final class HeldDisks: Sendable {
 
     /// Holds or executes a change, a flush, or a change and then a flush.
     func submit(_ operations: [DiskOperation], to disk: String) throws(NBDError) {
-        let (mode, cost) = state.when {
+        let (mode, due) = state.when {
             $0.acceptsChanges
-        } update: { state -> (Mode, Int) in
-            guard state.mode == .holding else { return (state.mode, 0) }
+        } update: { state -> (Mode, Alert?) in
+            guard state.mode == .holding else { return (state.mode, nil) }
             for operation in operations {
                 // Each checkpoint ends with a flush anyway.
                 if operation.isFlush, state.held[state.sealedCount...].last?.isFlush ?? true { continue }
                 state.held.append(operation)
-                state.unsealedCost += operation.cost
+                state.interval.add(operation)
             }
-            return (.holding, state.unsealedCost)
+            return (.holding, state.interval.alert)
         }
         switch mode {
         case .standby: guard operations.allSatisfy(\.isFlush) else { throw .notPermitted }
-        case .holding, .draining: if cost >= Self.earlyCheckpointCost { alert(cost > Checkpoint.byteLimit ? .full : .filling) }
+        case .holding, .draining: if let due { alert(due) }
         case .passing:
             try performForQEMU(on: disk) { (handle) throws(DiskFailure) in for operation in operations { try handle.perform([operation]) } }
         }
@@ -120,7 +153,7 @@ final class HeldDisks: Sendable {
     func seal() -> [DiskOperation] {
         state.update { state -> [DiskOperation] in
             let sealed = Array(state.held[state.sealedCount...])
-            (state.mode, state.sealedCount, state.unsealedCost) = (.holding, state.held.count, 0)
+            (state.mode, state.sealedCount, state.interval) = (.holding, state.held.count, Interval())
             return sealed
         }
     }
@@ -168,7 +201,8 @@ final class HeldDisks: Sendable {
 
     /// Repeats a request while `retries` permits it, and shows its error in the status meanwhile. Returns whether it succeeded.
     private func perform(on name: String, _ request: (any DiskHandle) throws(DiskFailure) -> Void, retries: (DiskFailure) -> Bool) -> Bool {
-        var hasFailed = false
+        let id = lastRequest.add(1, ordering: .relaxed).newValue
+        requests.withLock { $0[id] = Request(disk: name) }
         let result: Bool? = pollBlocking(until: .now + .seconds(1 << 30), every: .milliseconds(200)) { () -> Bool? in
             do throws(DiskFailure) {
                 // A retry uses the current location of the disk.
@@ -176,12 +210,24 @@ final class HeldDisks: Sendable {
                 try disk.withHandle(request)
                 return true
             } catch {
-                hasFailed = true
-                status.update { $0.diskProblem = "disk \(name): \(error.message)" }
+                let message = error.message
+                requests.withLock { $0[id]?.error = message }
+                publishProblem()
                 return retries(error) ? nil : false
             }
         }
-        if hasFailed { status.update { $0.diskProblem = nil } }
+        if requests.withLock({ $0.removeValue(forKey: id) })?.error != nil { publishProblem() }
         return result == true
+    }
+
+    /// Shows the oldest request that has failed or is slow in the status.
+    func publishProblem() {
+        let limit = ContinuousClock.now - .seconds(Self.slowRequestSeconds)
+        status.update { status in
+            let open = requests.withLock { Array($0.values) }
+            let oldest = open.filter { $0.error != nil || $0.began < limit }.min { $0.began < $1.began }
+            let delay = "a request has taken more than \(Self.slowRequestSeconds) s"
+            status.diskProblem = oldest.map { "disk \($0.disk): \($0.error ?? delay)" }
+        }
     }
 }

@@ -245,11 +245,8 @@ final class SourceSession: Sendable {
 
     private func performWork() {
         while !isFinished {
-            let effect = state.when {
-                !$0.work.isEmpty
-            } update: {
-                $0.work.removeFirst()
-            }
+            state.wait(within: nil) { !$0.work.isEmpty }
+            let effect = state.update { $0.work.removeFirst() }
             switch effect {
             case .send(let number): sendCheckpoint(number)
             case .write(let number): writeCheckpoint(number)
