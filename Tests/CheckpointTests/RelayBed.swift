@@ -216,6 +216,8 @@ final class RelayBed {
     /// Continues the source, as the node service does after the log has dropped the standby.
     func drop(_ protection: Protection, of source: Node) async throws {
         try await source.relay.client.continueAlone(generation: protection.generation)
+        // An aborted initial copy can still reach the status colo.
+        try await awaitState("the end of the initial copy") { try await ["colo", "failed"].contains(source.migrationStatus) }
         if try await source.migrationStatus == "colo" { try await source.execute(LoseHeartbeat()) }
         try await awaitState("the end of the migration") { try await ["completed", "failed"].contains(source.migrationStatus) }
         try await awaitState("the end of the checkpoints") { try await [.running, .paused].contains(source.runState) }

@@ -139,8 +139,8 @@ public final class CheckpointRelay: Sendable {
 
     private func setPaused(_ isPaused: Bool) throws(CheckpointError) {
         let source = state.update { state -> SourceSession? in
-            status.update { $0.isPaused = isPaused }
             state.source?.setPaused(isPaused)
+            status.update { $0.isPaused = isPaused }
             return state.source
         }
         guard source?.awaitPause(within: CheckpointRequest.timeout) != false else {
