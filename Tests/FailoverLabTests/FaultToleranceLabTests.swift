@@ -96,7 +96,9 @@ struct FaultToleranceLabTests {
             let (owner, standby, process) = try await awaitStandby()
             let before = try await stage.lastEvent(at: standby)
             try await fault(stage.node(owner))
-            _ = try await stage.event(at: standby, after: before, "the takeover") { $0.sentence.contains("continued from its last checkpoint") }
+            _ = try await stage.event(at: standby, after: before, "the takeover") {
+                $0.sentence.contains("continued from its last checkpoint")
+            }
             #expect(await vm.status(on: standby)?.processID == process)
             try await awaitResponses()
             try await vm.makeWhole()
@@ -221,7 +223,9 @@ struct FaultToleranceLabTests {
                 larger.disks[0].byteCount *= 2
                 let request = ChangeMachineRequest(definition: larger, basis: nil)
                 let refusal = await #expect(throws: APIError.self) { _ = try await vm.client(n1).changeMachine(vm.name, request) }
-                #expect(refusal?.message.contains("cannot grow while the VM runs with fault tolerance") == true, "\(String(describing: refusal))")
+                #expect(
+                    refusal?.message.contains("cannot grow while the VM runs with fault tolerance") == true,
+                    "\(String(describing: refusal))")
             }
             try await vm.type("killall journal; sync; poweroff -f", on: scene.awaitStandby().owner)
             try await scene.awaitNoProcesses()

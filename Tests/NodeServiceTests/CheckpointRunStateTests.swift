@@ -29,7 +29,9 @@ struct CheckpointRunStateTests {
 
     @Test("A panic or an expired watchdog is remembered although a checkpoint has resumed the guest")
     func breakdowns() {
-        let events: [(QMPEvent.Kind, Breakdown)] = [(.guestPanicked(action: "run"), .guestPanicked), (.watchdog(action: "pause"), .watchdog)]
+        let events: [(QMPEvent.Kind, Breakdown)] = [
+            (.guestPanicked(action: "run"), .guestPanicked), (.watchdog(action: "pause"), .watchdog),
+        ]
         for (event, breakdown) in events {
             var guest = checkpointingGuest()
             guest.follow(event)

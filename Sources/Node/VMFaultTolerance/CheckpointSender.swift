@@ -298,7 +298,9 @@ package actor CheckpointSender: NodeComponent {
         if isCheckpointing, await registry.obstacle(toRunning: local.machine, since: epoch, hasLease: tools.hasLease) != nil {
             throw error(.refused, "The output of the guest is held, because \(node) has no quorum.")
         }
-        if let generation = held ?? entry.checkpointStandby?.generation, !entry.mayContinueAlone(on: id, since: epoch, generation: generation) {
+        if let generation = held ?? entry.checkpointStandby?.generation,
+            !entry.mayContinueAlone(on: id, since: epoch, generation: generation)
+        {
             guard try await tools.notices.isDropped(generation, of: entry), tools.hasLease() else {
                 throw error(.refused, "The output of the guest is held until the cluster has dropped the standby.")
             }

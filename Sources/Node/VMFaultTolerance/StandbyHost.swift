@@ -50,7 +50,9 @@ package final class StandbyHost: NodeComponent {
 
     private var directory: URL { URL(filePath: configuration.directories.runtime + "/standbys") }
     private func file(of name: VMName) -> URL { directory.appending(path: "\(name).json") }
-    private func machineFolder(of name: VMName) -> MachineFolder { MachineFolder(path: configuration.directories.runtime + "/machines/\(name)") }
+    private func machineFolder(of name: VMName) -> MachineFolder {
+        MachineFolder(path: configuration.directories.runtime + "/machines/\(name)")
+    }
 
     private func lock(of name: VMName) -> SerialGate {
         gates.withLock { gates in

@@ -83,7 +83,9 @@ package struct ObservedGuest {
         if status == .watchdog, isStarved { return .paused }
         if hasCheckpointed, hasShutDown { return .shutdown }
         if hasCheckpointed, let breakdown { return .broken(breakdown) }
-        if isCheckpointing, [.running, .paused, .colo, .finishMigrate, .preLaunch].contains(status) { return isHalted ? .paused : .running }
+        if isCheckpointing, [.running, .paused, .colo, .finishMigrate, .preLaunch].contains(status) {
+            return isHalted ? .paused : .running
+        }
         let condition = QEMUCondition(
             runState: status.name, transfer: (isCheckpointing ? .notStarted : transfer).name, hasShutDown: hasShutDown,
             breakdown: breakdown, hasRefusedDisk: hasRefusedDisk)

@@ -78,7 +78,8 @@ public struct HeartbeatSectors: Sendable {
 
     /// The values that were last announced to a node.
     public func announcedDrops(to node: NodeID) async throws(SharedDiskError) -> [UInt64] {
-        let bytes = try await disk.read(byteOffset: VolumeLayout.dropNoticeOffset(slot: node.heartbeatSlot), count: Int(VolumeLayout.stride))
+        let bytes = try await disk.read(
+            byteOffset: VolumeLayout.dropNoticeOffset(slot: node.heartbeatSlot), count: Int(VolumeLayout.stride))
         return values(in: bytes[...], Self.dropMagic, node, count: Self.dropNoticeCapacity)?.filter { $0 != 0 } ?? []
     }
 

@@ -120,7 +120,9 @@ extension VMController {
             guard try await Takeover.isPossible(in: local, generation: generation) else { return false }
             becomeOwner()
             notes.ranHere = true
-            let isLoaded: Void? = try await yielding { () async throws in try await Takeover.load(into: local, generation: generation, on: self) }
+            let isLoaded: Void? = try await yielding { () async throws in
+                try await Takeover.load(into: local, generation: generation, on: self)
+            }
             // The VM was powered off in the meantime.
             guard isLoaded != nil else { return true }
         } catch {
@@ -143,7 +145,8 @@ extension VMController {
         try await endQEMU()
         guard let unsettled = await yielding({ await unsettledDisks(of: entry.machine) }) else { return true }
         guard unsettled.isEmpty else { return false }
-        let command = ClusterCommand.changeCheckpointStandby(machine: name, epoch: entry.epoch, change: .handOver(generation: standby.generation))
+        let command = ClusterCommand.changeCheckpointStandby(
+            machine: name, epoch: entry.epoch, change: .handOver(generation: standby.generation))
         switch try await proposeHandover(command, at: entry.epoch) {
         case .applied: try await forget()
         case .rejected: return false

@@ -334,6 +334,7 @@ extension MachineProcess {
     func plugs(for definition: VMDefinition) -> PluggablePlaces {
         // The devices of a checkpoint relay are fixed.
         let places = usesCheckpointRelay ? nil : MachineDevice.pluggablePlaces(of: definition, layout)
-        return places.map { PluggablePlaces(disks: $0.disks, interfaces: $0.interfaces) } ?? PluggablePlaces(disks: 0..<0, interfaces: 0..<0)
+        return places.map { PluggablePlaces(disks: $0.disks, interfaces: $0.interfaces) }
+            ?? PluggablePlaces(disks: 0..<0, interfaces: 0..<0)
     }
 }

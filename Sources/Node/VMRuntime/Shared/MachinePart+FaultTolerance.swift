@@ -9,14 +9,16 @@ extension MachinePart {
     nonisolated func requireFaultTolerance(for definition: VMDefinition) async throws(APIError) {
         guard definition.isFaultTolerant == true, let volume = await registry.state?.volumes.keys.min() else { return }
         let slot = OwnershipSlot(disk: volume, index: 0)
-        try await requireStandbyNodes(for: VirtualMachine(definition: definition, extents: [:], firmwareVariables: nil, ownershipSlot: slot))
+        try await requireStandbyNodes(
+            for: VirtualMachine(definition: definition, extents: [:], firmwareVariables: nil, ownershipSlot: slot))
     }
 
     /// Checks a change that enables the setting, or that changes the disks of a VM that runs with it.
     nonisolated func checkFaultTolerance(of wanted: VMDefinition, replacing entry: ClusterMachine, isRunning: Bool) async throws(APIError) {
         let current = entry.machine.definition
         if isRunning, current.isFaultTolerant == true,
-            let grown = wanted.disks.first(where: { disk in current.disks.contains { $0.name == disk.name && $0.byteCount < disk.byteCount } })
+            let grown = wanted.disks.first(where: { disk in current.disks.contains { $0.name == disk.name && $0.byteCount < disk.byteCount }
+                })
         {
             throw error(
                 .refused,
