@@ -21,8 +21,13 @@ struct FaultToleranceLabTests {
 
         static func run(_ story: (Scene) async throws -> Void) async throws {
             let installQEMU: (Lab) async throws -> Void = { lab in
-                let program = try await lab.tools.checkpointQEMU()
-                for node in lab.nodes { try await node.installQEMU(program) }
+                let system = try await lab.tools.system(of: LabTools.faultToleranceRelease)
+                for node in lab.nodes {
+                    try await node.powerOff()
+                    try node.install(system: system)
+                    try await node.powerOn()
+                    try await node.waitForService(seconds: 90)
+                }
             }
             try await ClusterStage.run(nodes: 2, hasWitness: true, prepare: installQEMU) { stage in
                 try await stage.settle()

@@ -102,6 +102,13 @@ package actor CheckpointSender: NodeComponent {
     package func suspend(since epoch: UInt64) async throws(APIError) {
         await recover(since: epoch)
         guard attempt != nil else { return }
+        // The relay could not write what it holds, and the standby is then the only way to continue the guest.
+        if let problem = relayStatus?.diskProblem, relayStatus?.phase == .synchronized {
+            throw error(
+                .refused,
+                "\(name) waits for a volume (\(problem)), so its fault tolerance cannot be suspended. Restore the storage, "
+                    + "or continue the guest on its standby with: apus node fence \(node)")
+        }
         isSuspensionRequested = true
         preparation?.cancel()
         if await changes.wait(within: .seconds(30), until: { attempt == nil }) { return }
@@ -227,7 +234,11 @@ package actor CheckpointSender: NodeComponent {
             if await local.hasGuestEnded || isSuspensionRequested { return Drop(reason: .operation) }
             let status = try await relay.status()
             relayStatus = status
-            if let failure = status.failure { return Drop(reason: Self.reason(for: failure), detail: "Cause: \(failure.message).") }
+            if let failure = status.failure {
+                // A QEMU that crashes closes its stream before it is gone, and then needs its standby.
+                if failure.kind == .qemu { _ = await local.process.hasEnded(within: .milliseconds(500)) }
+                return Drop(reason: Self.reason(for: failure), detail: "Cause: \(failure.message).")
+            }
             guard let generation = status.generation, status.phase == .copying || status.phase == .synchronized else {
                 return Drop(reason: .buildFailed, detail: "The node service was interrupted.")
             }

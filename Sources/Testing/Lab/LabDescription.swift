@@ -25,8 +25,6 @@ public struct LabDescription: Hashable, Sendable, Codable {
     /// Nodes that have the programs and libraries of another release of Debian: the folder with that system, whose `/usr` they see. nil for none;
     /// ``LabNode/install(system:)`` changes it.
     public var systems: [NodeName: String]?
-    /// The program that a node has in place of the host's QEMU.
-    public var qemu: [NodeName: String]?
     /// nil in the record of a lab that an earlier release has built.
     private let storageKind: LabStorage?
     private let cephOptions: CephOptions?

@@ -83,7 +83,6 @@ public struct LabNode: Sendable {
         try await lab.groups.kill(.node(name))
         try await keeper.start()
         try await NodeMounts.mount(keeper, in: lab.folder, system: system(), hasShare: lab.description.storage == .nfs)
-        try await mountQEMU()
         try await lab.networks.disconnect(.node(name))
         let parts = splits.compactMapValues { parts in parts.firstIndex { $0.contains(name) } }
         try await lab.networks.connect(keeper, number: number, limit: limit, parts: parts)

@@ -77,12 +77,6 @@ public struct LabTools: Hashable, Sendable, Codable {
         try await Command.check([scripts + "/../Packaging/in-release", release, scripts + "/setup.sh", packages], seconds: 900)
         return "/var/cache/apus-build/" + release
     }
-
-    /// A QEMU that supports fault tolerance, for ``LabDescription/qemu``. The first call downloads it.
-    public func checkpointQEMU() async throws(LabError) -> String {
-        let output = try await Command.check([scripts + "/qemu-11.sh"], seconds: 900)
-        return (output.split(separator: "\n").last ?? "") + "/qemu-system-x86_64"
-    }
 }
 
 /// The guest that runs in the lab's machines, made from Debian's packages and kept in `/var/cache/apus-lab`.

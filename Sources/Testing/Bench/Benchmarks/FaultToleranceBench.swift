@@ -27,8 +27,8 @@ struct FaultToleranceBench: Sendable {
 
     static func up(_ settings: StageSettings, _ programs: BenchPrograms) async throws -> FaultToleranceBench {
         var description = LabDescription(prefix: FailoverBench.prefix, nodeCount: 2)
-        let qemu = try await settings.tools.checkpointQEMU()
-        description.qemu = Dictionary(uniqueKeysWithValues: description.nodes.map { ($0, qemu) })
+        let system = try await settings.tools.system(of: LabTools.faultToleranceRelease)
+        description.systems = Dictionary(uniqueKeysWithValues: description.nodes.map { ($0, system) })
         let cluster = try await ClusterSide.up(settings.tools, description, witness: .auto)
         try await cluster.lab.makeVolume()
         try await FailoverBench.makeMachine(1, in: cluster, linux: LabGuestType.linux.directBoot(tools: settings.tools))
