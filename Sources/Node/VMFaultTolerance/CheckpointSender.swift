@@ -107,7 +107,7 @@ package actor CheckpointSender: NodeComponent {
             throw error(
                 .refused,
                 "\(name) waits for a volume (\(problem)), so its fault tolerance cannot be suspended. Restore the storage, "
-                    + "or continue the guest on its standby with: apus node fence \(node)")
+                    + "or power off \(node) to continue the guest on its standby.")
         }
         isSuspensionRequested = true
         preparation?.cancel()
