@@ -299,8 +299,11 @@ package actor CheckpointSender: NodeComponent {
         guard let id = registry.nodeID, let known = logEntry(in: state), known.belongs(to: id, since: epoch) else {
             throw error(.refused, "\(node) no longer owns \(name).")
         }
-        if let standby = known.checkpointStandby {
-            await propose(.drop(generation: standby.generation, reason: drop.reason, detail: drop.detail), for: known)
+        // A forced log can lack the standby that the relay has.
+        var pending = known.checkpointStandby?.generation
+        if pending == nil { pending = try await relay.status().generation }
+        if let pending, !known.mayContinueAlone(on: id, since: epoch, generation: pending) {
+            await propose(.drop(generation: pending, reason: drop.reason, detail: drop.detail), for: known)
         }
         let entry = await registry.state.flatMap { logEntry(in: $0) } ?? known
         let isCheckpointing = await local.isCheckpointing

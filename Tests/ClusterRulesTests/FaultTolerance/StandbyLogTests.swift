@@ -63,7 +63,8 @@ struct StandbyLogTests {
         let vm = try cluster.vm
         #expect(vm.generationToResume(on: cluster.two) == generation && vm.needsStandby(on: cluster.two, generation: generation))
         #expect(!vm.mayContinueAlone(on: cluster.one, since: 1, generation: generation))
-        #expect(cluster.result(of: cluster.command(.drop(generation: generation, reason: .linkLost))).contains("dropped or replaced"))
+        let lateDrop = StandbyChange.drop(generation: generation, reason: .linkLost)
+        #expect(cluster.result(of: .changeCheckpointStandby(machine: cluster.name, epoch: 1, change: lateDrop)).contains("ownership"))
         try cluster.commit(.changeStart(machine: cluster.name, epoch: 2, change: .continued))
         #expect(try !cluster.vm.needsStandby(on: cluster.two, generation: generation))
         #expect(cluster.state.history.last?.code == EventCode.vmContinued.rawValue)
@@ -81,6 +82,19 @@ struct StandbyLogTests {
         #expect(try !cluster.vm.mayContinueAlone(on: cluster.one, since: 1, generation: next))
         try cluster.fenceOwner()
         #expect(cluster.result(of: cluster.takeover(generation)).contains("dropped or replaced"))
+    }
+
+    @Test("A source whose standby a forced log has lost gets its proof, which does not cover the next standby")
+    mutating func lostAssignment() throws {
+        let lost = cluster.state.appliedIndex + 50
+        #expect(cluster.result(of: cluster.command(.drop(generation: .max, reason: .linkLost))).contains("not a valid generation"))
+        try cluster.commit(cluster.command(.drop(generation: lost, reason: .linkLost)))
+        #expect(try cluster.vm.mayContinueAlone(on: cluster.one, since: 1, generation: lost))
+        try cluster.commit(cluster.command(.assign(cluster.two)))
+        let vm = try cluster.vm
+        let next = try #require(vm.checkpointStandby).generation
+        #expect(!vm.mayContinueAlone(on: cluster.one, since: 1, generation: next))
+        #expect(cluster.result(of: cluster.command(.drop(generation: next + 1, reason: .linkLost))).contains("dropped or replaced"))
     }
 
     @Test("A standby is never resumed after the VM has failed to start, or has moved on")

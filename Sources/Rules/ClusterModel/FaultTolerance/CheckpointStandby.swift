@@ -10,7 +10,7 @@ public struct CheckpointStandby: Hashable, Sendable, Codable {
 
     /// The node of the standby.
     public var node: NodeID
-    /// The log index of the assignment, which identifies the standby.
+    /// Identifies the standby. It is the log index of the assignment, unless an earlier standby had a higher one.
     public var generation: UInt64
     /// Whether the guest can continue on the standby.
     public var state: State
@@ -53,7 +53,7 @@ public enum StandbyDropReason: String, Hashable, Sendable, Codable, CaseIterable
         switch self {
         case .linkLost: "it stopped responding"
         case .buildFailed: "it could not be built"
-        case .overloaded: "the guest changes its memory faster than the link can transfer it"
+        case .overloaded: "its checkpoints were too large or too slow"
         case .operation: "an operation on the VM cannot run during checkpoints"
         case .nodeLost: "its node is down"
         case .nodeDrained: "its node was paused or drained"
@@ -66,7 +66,7 @@ public enum StandbyDropReason: String, Hashable, Sendable, Codable, CaseIterable
 
 /// The proof that the log has given up a standby, and all earlier ones of the same owner.
 public struct StandbyDrop: Hashable, Sendable, Codable {
-    /// The node of the standby.
+    /// The node of the standby; the owner if a forced log has lost the assignment.
     public var node: NodeID
     /// The ``CheckpointStandby/generation`` of the standby.
     public var generation: UInt64

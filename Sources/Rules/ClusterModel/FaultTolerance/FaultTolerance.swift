@@ -1,6 +1,8 @@
 /// The limits and requirements of fault tolerance (decision 0128).
 public enum FaultTolerance {
-    /// The memory of the relay on each of the two nodes: one checkpoint, and the held writes and frames.
+    /// The memory that each of the two nodes reserves for the relay: one checkpoint of the largest size, and the held output.
+    ///
+    /// It is not a limit. A relay can briefly hold two checkpoints.
     public static let bufferMiB = 384
     /// The first version of QEMU that can send checkpoints.
     public static let minimumQEMUVersion = "11.1"

@@ -24,7 +24,8 @@ extension ClusterState {
         guard vm.machine.definition.isFaultTolerant == true else { return "Fault tolerance takes effect at the next start of the VM." }
         if let problem = faultToleranceProblem(of: vm) { return problem }
         guard let drop = vm.lastStandbyDrop else { return "The VM has no standby yet." }
-        return "The standby on \(name(of: drop.node)) was dropped because \(drop.reason.clause)." + (drop.detail.map { " \($0)" } ?? "")
+        let location = drop.node == vm.owner ? "" : " on \(name(of: drop.node))"
+        return "The standby\(location) was dropped because \(drop.reason.clause)." + (drop.detail.map { " \($0)" } ?? "")
     }
 
     /// One problem for all fault-tolerant VMs that would not continue. A VM that would not fail over at all has its own problem.

@@ -16,12 +16,19 @@ extension ClusterState {
         switch change {
         case .assign(let node):
             try checkAssignment(of: node, to: vm)
-            machines[name]?.checkpointStandby = CheckpointStandby(node: node, generation: place.index, state: .copying)
+            // After a forced quorum, the last drop can be ahead of the log. It must not cover the new standby.
+            let generation = max(place.index, (vm.lastStandbyDrop?.generation ?? 0) + 1)
+            machines[name]?.checkpointStandby = CheckpointStandby(node: node, generation: generation, state: .copying)
         case .confirm(let generation):
             let standby = try vm.standby(generation)
             guard standby.state == .copying else { return }
             machines[name]?.checkpointStandby?.state = .synchronized
             recordEvent(.standbySynchronized, node: standby.node, vm: name, at: place)
+        case .drop(let generation, _, _) where vm.checkpointStandby == nil && generation > (vm.lastStandbyDrop?.generation ?? 0):
+            // A forced log can lack the assignment. No takeover can name that standby, but its source still needs the proof.
+            guard generation <= UInt64.max / 2 else { throw .invalidSetting("\(generation) is not a valid generation of a standby.") }
+            let unknown = CheckpointStandby(node: vm.owner, generation: generation, state: .copying)
+            machines[name]?.lastStandbyDrop = StandbyDrop(of: unknown, reason: .quorumForced, detail: nil, time: place.time, failures: 0)
         case .drop(let generation, let reason, let detail):
             _ = try vm.standby(generation)
             dropStandby(of: name, reason, detail: detail.map { String($0.prefix(500)) }, at: place)
