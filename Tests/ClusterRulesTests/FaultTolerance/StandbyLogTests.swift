@@ -1,5 +1,6 @@
 import ClusterModel
 import ClusterRules
+import Foundation
 import Testing
 
 @Suite("Standbys in the log")

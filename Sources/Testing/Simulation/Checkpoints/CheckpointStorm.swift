@@ -1,3 +1,4 @@
+import CheckpointRules
 import ClusterModel
 import ClusterRules
 import SeededRandom
