@@ -273,8 +273,8 @@ let package = Package(
         library(
             "Node/VMFaultTolerance",
             [
-                "Checkpoints", "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "MachineRules", "Membership", "NodeClient",
-                "NodeContext", "NodeHost", "NodeStorage", "QEMU", "QMP", "SharedDisks", "VMProcess", logging,
+                "Checkpoints", "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "MachineRules", "Membership", "MigrationRules",
+                "NodeClient", "NodeContext", "NodeStorage", "QEMU", "QMP", "SharedDisks", "VMProcess", logging,
             ]),
         library(
             "Node/VMRuntime",

@@ -241,11 +241,6 @@ struct FaultToleranceLabTests {
         }
     }
 
-    private static func hostHasOlderQEMU() async throws -> Bool {
-        let version = try await checkProgram(["qemu-system-x86_64", "--version"]).drop { !$0.isNumber }.prefix { !$0.isWhitespace }
-        return !FaultTolerance.supports(qemuVersion: String(version))
-    }
-
     @Test(
         "The setting is refused with the reason if the nodes have an older QEMU", .timeLimit(.minutes(10)),
         .enabled("The host's QEMU supports fault tolerance.") { try await hostHasOlderQEMU() })
@@ -270,4 +265,9 @@ struct FaultToleranceLabTests {
             #expect(try await vm.client(n1).machines().map(\.machine.definition.isFaultTolerant) == [nil])
         }
     }
+}
+
+private func hostHasOlderQEMU() async throws -> Bool {
+    let version = try await checkProgram(["qemu-system-x86_64", "--version"]).drop { !$0.isNumber }.prefix { !$0.isWhitespace }
+    return !FaultTolerance.supports(qemuVersion: String(version))
 }

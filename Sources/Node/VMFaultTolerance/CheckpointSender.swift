@@ -161,6 +161,7 @@ package actor CheckpointSender: NodeComponent {
             if builds { try await build() }
             drop = try await supervise()
         } catch {
+            if await local.isCheckpointing { await awaitCrash() }
             if !isSuspensionRequested, !Task.isCancelled {
                 report(error)
                 nextAttempt = .now + Self.searchInterval
@@ -235,8 +236,7 @@ package actor CheckpointSender: NodeComponent {
             let status = try await relay.status()
             relayStatus = status
             if let failure = status.failure {
-                // A QEMU that crashes closes its stream before it is gone, and then needs its standby.
-                if failure.kind == .qemu { _ = await local.process.hasEnded(within: .milliseconds(500)) }
+                if failure.kind == .qemu { await awaitCrash() }
                 return Drop(reason: Self.reason(for: failure), detail: "Cause: \(failure.message).")
             }
             guard let generation = status.generation, status.phase == .copying || status.phase == .synchronized else {
@@ -268,6 +268,11 @@ package actor CheckpointSender: NodeComponent {
         return drop
     }
 
+    private nonisolated var hasCrashed: Bool { local.process.hasEnded || !local.process.folder.hasCheckpointRelay }
+
+    /// A process that crashes closes its sockets before it is gone. A drop in that moment would turn the takeover into a reboot.
+    private func awaitCrash() async { await poll(within: .seconds(1), every: .milliseconds(20)) { () -> Bool in hasCrashed } }
+
     private static func reason(for failure: CheckpointStatus.Failure) -> StandbyDropReason {
         switch failure.kind {
         case .linkLost: .linkLost
@@ -284,7 +289,7 @@ package actor CheckpointSender: NodeComponent {
     private func release(_ drop: Drop, since epoch: UInt64) async {
         let searchProblem = problem
         await poll(within: nil, every: .milliseconds(50)) { () async -> Bool in
-            guard !Task.isCancelled, !local.process.hasEnded, local.process.folder.hasCheckpointRelay else { return true }
+            if Task.isCancelled || hasCrashed { return true }
             guard let state = await registry.state else { return false }
             do { try await release(drop, in: state, since: epoch) } catch {
                 report(error)

@@ -184,10 +184,13 @@ package final class StandbyHost: NodeComponent {
         let folder = machineFolder(of: name)
         let isAlive = MachineProcess.adopt(folder: folder) != nil && folder.hasCheckpointRelay
         guard isAlive, isWanted(standby.generation, of: name, in: state) else { return try await remove(name) }
-        let status = await Result { () async throws in try await CheckpointRelayClient(directory: folder.path).status() }
-        let isCurrent = if case .success(let status) = status { status.phase == .standby && status.failure == nil } else { false }
-        standbys.withLock { $0[name]?.isCurrent = isCurrent }
-        _ = try status.get()
+        var isCurrent = false
+        defer { standbys.withLock { [isCurrent] in $0[name]?.isCurrent = isCurrent } }
+        // A relay that hangs must not delay the other standbys or a takeover.
+        let status = try await withTimeout(.seconds(1), else: CheckpointError.timedOut) {
+            try await CheckpointRelayClient(directory: folder.path).status()
+        }
+        isCurrent = status.phase == .standby && status.failure == nil
     }
 
     private func isWanted(_ generation: UInt64, of name: VMName, in state: ClusterState) -> Bool {

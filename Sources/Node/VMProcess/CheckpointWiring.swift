@@ -1,7 +1,6 @@
 import Checkpoints
 import ClusterAPI
 import ClusterModel
-import Executors
 import QEMU
 
 /// Puts the checkpoint relay between QEMU and the writable disks and the taps of a VM (decision 0128).
@@ -60,12 +59,7 @@ package struct CheckpointWiring: Sendable {
         let client = CheckpointRelayClient(directory: paths.directory)
         try await settings.folder.startCheckpointRelay(
             arguments: client.arguments(isStandby: isStandby), readySocket: paths.control, for: user)
-        // The socket exists a moment before the relay listens on it.
-        try await retry(within: .seconds(5), every: .milliseconds(5)) { () async throws(CheckpointError) in
-            try await client.configure(devices)
-        } if: { error in
-            if case .unavailable = error { true } else { false }
-        }
+        try await client.configure(devices)
         redirect(&settings)
     }
 

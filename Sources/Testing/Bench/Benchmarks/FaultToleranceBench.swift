@@ -26,7 +26,7 @@ struct FaultToleranceBench: Sendable {
     }
 
     static func up(_ settings: StageSettings, _ programs: BenchPrograms) async throws -> FaultToleranceBench {
-        var description = LabDescription(prefix: FailoverBench.prefix, nodeCount: 2)
+        var description = try LabDescription(prefix: FailoverBench.prefix, nodeCount: 2)
         let system = try await settings.tools.system(of: LabTools.faultToleranceRelease)
         description.systems = Dictionary(uniqueKeysWithValues: description.nodes.map { ($0, system) })
         let cluster = try await ClusterSide.up(settings.tools, description, witness: .auto)
