@@ -7,6 +7,7 @@ import Foundation
 import Logging
 import MachineRules
 import Membership
+import MigrationRules
 import NodeClient
 import NodeContext
 import QEMU
@@ -202,11 +203,7 @@ package actor CheckpointSender: NodeComponent {
     /// Assigns a node in the log, starts the standby there, and connects the link.
     private nonisolated func prepareStandby() async throws -> (generation: UInt64, link: String) {
         guard let state = await registry.state, let entry = logEntry(in: state) else { throw CancellationError() }
-        let target: NodeName
-        switch state.standbyDestination(for: entry, on: try await tools.facts(state)) {
-        case .found(let best): target = best.node
-        case .impossible(let reason): throw error(.refused, "No node can hold a standby. \(reason)")
-        }
+        let target = try await selectNode(for: entry, in: state)
         guard let id = state.node(named: target)?.id, let peer = peers.client(of: target) else {
             throw error(.unreachable, "The address of \(target) is not known yet.")
         }
@@ -225,6 +222,28 @@ package actor CheckpointSender: NodeComponent {
         return (standby.generation, link)
     }
 
+    /// A standby loads the device state only at a takeover, so the checks of a migration must reject an unsuitable node now.
+    private nonisolated func selectNode(for entry: ClusterMachine, in state: ClusterState) async throws -> NodeName {
+        var facts = try await tools.facts(state)
+        let hasEnlargedQueues = await local.poller.readQueues()
+        let guest = RunningGuest(
+            host: node, layout: local.process.layout.rawValue, acceleration: local.process.acceleration,
+            cpuVendor: facts[entry.owner]?.cpuVendor, hasEnlargedQueues: hasEnlargedQueues)
+        var rejections: [String] = []
+        while true {
+            switch state.standbyDestination(for: entry, on: facts) {
+            case .found(let best):
+                guard let id = state.node(named: best.node)?.id, let candidate = facts.removeValue(forKey: id) else {
+                    throw error(.unreachable, "\(best.node) does not respond.")
+                }
+                let reasons = MigrationRules.refusals(toRun: local.machine.definition, as: guest, on: candidate, named: best.node.rawValue)
+                guard let reason = reasons.first else { return best.node }
+                rejections.append(reason)
+            case .impossible(let reason): throw error(.refused, "No node can hold a standby. \(rejections.first ?? reason)")
+            }
+        }
+    }
+
     /// Completes the initial copy, confirms the standby in the log, and returns when the standby has to go.
     private func supervise() async throws -> Drop {
         // A copy that is slower than 20 MiB/s overall does not converge.
@@ -233,8 +252,14 @@ package actor CheckpointSender: NodeComponent {
         // The guest is paused from the end of the copy until the confirmation.
         let drop = try await poll(within: nil, every: .milliseconds(isCopying ? 10 : 100)) { () async throws -> Drop? in
             if await local.hasGuestEnded || isSuspensionRequested { return Drop(reason: .operation) }
-            let status = try await relay.status()
+            let status: CheckpointStatus
+            do throws(CheckpointError) { status = try await relay.status() } catch {
+                // A drop cannot help a relay that is slow or suspended, and one that has crashed needs its standby.
+                logger.info("the checkpoint relay does not respond", metadata: ["vm": "\(name)", "reason": "\(error)"])
+                return hasCrashed ? Drop(reason: .buildFailed) : nil
+            }
             relayStatus = status
+            if let disk = status.diskProblem { recordCondition(name, "The output of \(name) waits for a volume on \(node): \(disk).") }
             if let failure = status.failure {
                 if failure.kind == .qemu { await awaitCrash() }
                 return Drop(reason: Self.reason(for: failure), detail: "Cause: \(failure.message).")
@@ -288,7 +313,8 @@ package actor CheckpointSender: NodeComponent {
     /// After a crash of QEMU or the relay, the standby stays in the log, because the guest continues there.
     private func release(_ drop: Drop, since epoch: UInt64) async {
         let searchProblem = problem
-        await poll(within: nil, every: .milliseconds(50)) { () async -> Bool in
+        let began = ContinuousClock.now
+        await poll(within: nil, every: .milliseconds(began.duration(to: .now) < .seconds(5) ? 50 : 250)) { () async -> Bool in
             if Task.isCancelled || hasCrashed { return true }
             guard let state = await registry.state else { return false }
             do { try await release(drop, in: state, since: epoch) } catch {

@@ -74,7 +74,9 @@ extension VMController {
         endDependencyWait()
         let memory = try await memory()
         var needed = stored.machine.definition.memoryMiB
-        if let entry = await logEntry, entry.startDefinition.hasDynamicMemory { needed = entry.startMemoryMiB }
+        if let entry = await logEntry, entry.startDefinition.hasDynamicMemory || entry.startDefinition.isFaultTolerant == true {
+            needed = entry.startMemoryMiB
+        }
         guard memory.capacity >= needed else {
             throw error(
                 .refused,
