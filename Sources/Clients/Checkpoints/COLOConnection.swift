@@ -92,7 +92,8 @@ public struct COLOConnection {
             (chunk, unparsed) = (SharedBytes(count: SharedBytes.chunkByteCount), 0..<rest.count)
             chunk.copy(from: rest)
         }
-        let count = try chunk[unparsed.upperBound..<chunk.count].withBuffer(socket.readSome)
+        let (socket, free) = (socket, chunk[unparsed.upperBound..<chunk.count])
+        let count = try free.withBuffer { (buffer) throws(CheckpointError) -> Int in try socket.readSome(into: buffer) }
         unparsed = unparsed.lowerBound..<unparsed.upperBound + count
     }
 }

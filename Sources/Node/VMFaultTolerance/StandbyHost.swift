@@ -5,6 +5,7 @@ import ClusterRules
 import Executors
 import Foundation
 import Logging
+import Membership
 import NodeContext
 import NodeStorage
 import QEMU

@@ -7,6 +7,7 @@ import MachineRules
 import Membership
 import NodeContext
 import NodeHost
+import NodeStorage
 import QEMU
 import VMFaultTolerance
 import VMProcess

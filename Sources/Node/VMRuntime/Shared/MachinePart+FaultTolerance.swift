@@ -16,10 +16,8 @@ extension MachinePart {
     /// Checks a change that enables the setting, or that changes the disks of a VM that runs with it.
     nonisolated func checkFaultTolerance(of wanted: VMDefinition, replacing entry: ClusterMachine, isRunning: Bool) async throws(APIError) {
         let current = entry.machine.definition
-        if isRunning, current.isFaultTolerant == true,
-            let grown = wanted.disks.first(where: { disk in current.disks.contains { $0.name == disk.name && $0.byteCount < disk.byteCount }
-                })
-        {
+        let grown = wanted.disks.first { disk in current.disks.contains { $0.name == disk.name && $0.byteCount < disk.byteCount } }
+        if isRunning, current.isFaultTolerant == true, let grown {
             throw error(
                 .refused,
                 "Disk \(grown.name) of \(entry.name) cannot grow while the VM runs with fault tolerance. Stop it first: "
