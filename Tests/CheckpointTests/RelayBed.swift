@@ -190,8 +190,10 @@ final class RelayBed {
         let proxy = try LinkProxy(path: folder + "/proxy.sock", standby: folder + "/link.sock")
         if let trigger { proxy.interrupt(at: trigger) }
         try await source.relay.client.protect(generation: generation, link: folder + "/proxy.sock", failureTimeout: failureTimeout)
-        try await source.execute(.migrateSetCapabilities([.returnPath: true, QMPMigrationCapability(name: "x-colo"): true]))
-        try await source.execute(SetCheckpointParameters())
+        try await source.execute(.migrateSetCapabilities([.returnPath: true, .colo: true]))
+        var parameters = QMPMigrationParameters(maxBandwidthBytesPerSecond: 1 << 32)
+        parameters.checkpointDelayMilliseconds = 10
+        try await source.execute(.migrateSetParameters(parameters))
         // Under TCG, QEMU can miss writes of a guest that runs during the initial copy (decision 0124).
         try await source.execute(.stop)
         try await source.execute(.migrate(to: "unix:" + source.relay.paths.outgoingStream))
@@ -218,7 +220,7 @@ final class RelayBed {
         try await source.relay.client.continueAlone(generation: protection.generation)
         // An aborted initial copy can still reach the status colo.
         try await awaitState("the end of the initial copy") { try await ["colo", "failed"].contains(source.migrationStatus) }
-        if try await source.migrationStatus == "colo" { try await source.execute(LoseHeartbeat()) }
+        if try await source.migrationStatus == "colo" { try await source.execute(.endCheckpoints) }
         try await awaitState("the end of the migration") { try await ["completed", "failed"].contains(source.migrationStatus) }
         try await awaitState("the end of the checkpoints") { try await [.running, .paused].contains(source.runState) }
         try await source.execute(.cont)
@@ -238,14 +240,6 @@ final class RelayBed {
         }
     }
 }
-
-private struct SetCheckpointParameters: QMPCommand {
-    static let name = "migrate-set-parameters"
-
-    func encode(to encoder: any Encoder) throws { try ["x-checkpoint-delay": 10, "max-bandwidth": 1 << 32].encode(to: encoder) }
-}
-
-private struct LoseHeartbeat: QMPCommand { static let name = "x-colo-lost-heartbeat" }
 
 private struct SaveMemory: QMPCommand {
     static let name = "pmemsave"

@@ -1,6 +1,6 @@
 import Foundation
 
-/// A request on the control socket. See ``CheckpointRelayControl``.
+/// A request on the control socket. See ``CheckpointRelayClient``.
 ///
 /// A connection transfers one request and one reply. A relay outlives an update of the node service, so cases and fields can only be added.
 public enum CheckpointRequest: Hashable, Sendable, Codable {

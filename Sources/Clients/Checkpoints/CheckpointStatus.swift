@@ -68,7 +68,7 @@ public struct CheckpointStatus: Hashable, Sendable, Codable {
     public var failure: Failure?
     /// The disk error that the relay is retrying, or a request that has taken more than five seconds.
     public var diskProblem: String?
-    /// Whether a pause is requested. See ``CheckpointRelayControl/setPaused(_:)``.
+    /// Whether a pause is requested. See ``CheckpointRelayClient/setPaused(_:)``.
     public var isPaused = false
     /// The last checkpoint of this generation that the source has released, or that the standby has received.
     public var checkpoint: UInt64 = 0
