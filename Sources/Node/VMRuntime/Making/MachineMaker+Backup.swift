@@ -14,7 +14,8 @@ extension MachineMaker {
     /// The machine has the UUID and MAC addresses that it had, unless another one has them now.
     ///
     /// - Parameters:
-    ///   - isLazy: Its disks are thin, and get what the backup has while it runs.
+    ///   - isLazy: Its disks are thin, and get what the backup has while it runs. A fault-tolerant VM is copied first instead,
+    ///     because a thin disk cannot grow behind the checkpoint relay.
     ///   - target: The VM of an in-place restore. The new VM only holds the disks: it gets a new UUID, no tags, and the target's format.
     func create(
         _ name: VMName, from found: FoundBackup, volume: String?, isLazy: Bool, isEncrypted: Bool, stagingFor target: VirtualMachine?
@@ -41,7 +42,7 @@ extension MachineMaker {
                     definition.isTemplate = isLazy ? nil : known.isTemplate
                     let variables = try await open.variables()
                     var origin: BackupOrigin?
-                    if isLazy, !definition.disks.isEmpty {
+                    if isLazy, !definition.disks.isEmpty, definition.isFaultTolerant != true {
                         for index in definition.disks.indices { definition.disks[index].isThin = true }
                         origin = BackupOrigin(repository: found.repository.location, id: found.backup.id)
                     }
