@@ -204,7 +204,7 @@ struct FaultToleranceLabTests {
         }
     }
 
-    @Test("A pause keeps the standby, other operations suspend it or are refused, and a shutdown ends it", .timeLimit(.minutes(20)))
+    @Test("A pause or a tag keeps the standby, other operations suspend it or fail, and a shutdown ends it", .timeLimit(.minutes(20)))
     func operations() async throws {
         try await Scene.run { scene in
             let (vm, shell) = (scene.vm, scene.stage.shell)
@@ -216,6 +216,7 @@ struct FaultToleranceLabTests {
                 try await Task.sleep(for: .seconds(4))
                 #expect(vm.lastRecord() == record, "A checkpoint has resumed the paused guest.")
                 try await shell.run("apus vm resume \(vm.name)")
+                try await shell.run("apus vm set \(vm.name) tags=db")
                 try await scene.awaitResponses()
                 #expect(try await scene.awaitStandby().process == before.process)
 

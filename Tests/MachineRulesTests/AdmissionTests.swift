@@ -33,7 +33,9 @@ struct AdmissionTests {
 
     @Test("A template refuses exactly the operations that run its guest or change it")
     func template() {
-        let refused: Set<VMOperation> = [.start, .restart, .restartAfterCrash, .control, .change, .snapshot, .replaceQEMU, .buildStandby]
+        let refused: Set<VMOperation> = [
+            .start, .restart, .restartAfterCrash, .control, .change, .editMetadata, .snapshot, .replaceQEMU, .buildStandby,
+        ]
         for operation in VMOperation.allCases {
             let expected: OperationAdmission = refused.contains(operation) ? .refuse : .run
             #expect(operation.admission(during: .template) == expected, "\(operation)")
@@ -55,6 +57,7 @@ struct AdmissionTests {
         }
         #expect(operations(.run).filter { $0.access >= .process } == [.start, .buildStandby])
         #expect(operations(.refuse) == [.replicate, .moveToSite, .replaceQEMU, .moveDisks, .convertDisks])
+        #expect(operations(.run).isSuperset(of: [.control, .editMetadata]))
         #expect(operations(.cancel) == [.powerOff, .failover])
         #expect(operations(.suspend).isSuperset(of: [.migrate, .drain, .backUp, .snapshot, .restartAfterCrash]))
         for activity in VMActivity.allCases where activity != .checkpointing {
@@ -116,6 +119,7 @@ struct AdmissionTests {
         case .delete: "Delete"
         case .control: "Pause, resume or reset"
         case .editTemplate: "Rename a template or convert it to a VM"
+        case .editMetadata: "Change only the tags or the description"
         case .replicate: "Replication cycle"
         case .growDisk: "Growth of a thin disk"
         case .resizeMemory: "Resize of dynamic memory"

@@ -98,6 +98,18 @@ struct FaultToleranceRulesTests {
         #expect(wanted.hostMemoryMiB == current.hostMemoryMiB + FaultTolerance.bufferMiB)
     }
 
+    @Test("Only a change of metadata keeps the standby")
+    mutating func metadata() throws {
+        try cluster.protect()
+        var vm = try cluster.vm
+        var (tagged, larger) = (vm.machine.definition, vm.machine.definition)
+        (tagged.tags, tagged.description) = ([MachineTag(unchecked: "db")], "The database.")
+        larger.memoryMiB *= 2
+        #expect(vm.keepsStandby(whenChangedTo: tagged) && !vm.keepsStandby(whenChangedTo: larger))
+        vm.planned = larger
+        #expect(!vm.keepsStandby(whenChangedTo: tagged))
+    }
+
     // MARK: Placement
 
     @Test("A standby needs its full memory and its buffers, without overcommit")

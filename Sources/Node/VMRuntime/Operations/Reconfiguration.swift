@@ -19,19 +19,24 @@ import VMProcess
 /// can therefore finish a change that was interrupted.
 package enum Reconfiguration {
     static func apply(_ vm: isolated some VMHandle, _ request: ChangeMachineRequest) async throws(APIError) {
-        let isTemplate = await vm.registry.state?.machines[vm.name]?.machine.definition.isTemplate == true
-        try await vm.withOperationLock(for: isTemplate ? .editTemplate : .change, while: "Changing \(vm.name)") {
-            try await carryOut(vm, request)
+        let entry = await vm.registry.state?.machines[vm.name]
+        let keepsStandby = entry?.keepsStandby(whenChangedTo: request.definition) == true
+        let operation: VMOperation = entry?.machine.definition.isTemplate == true ? .editTemplate : keepsStandby ? .editMetadata : .change
+        try await vm.withOperationLock(for: operation, while: "Changing \(vm.name)") {
+            try await carryOut(vm, request, isMetadataOnly: keepsStandby)
         }
     }
 
-    private static func carryOut(_ vm: isolated some VMHandle, _ request: ChangeMachineRequest) async throws {
+    private static func carryOut(_ vm: isolated some VMHandle, _ request: ChangeMachineRequest, isMetadataOnly: Bool) async throws {
         let name = vm.name
         guard let state = await vm.registry.state, let inLog = state.machines[name] else {
             throw vm.error(.refused, "A VM cannot be changed with a fixed list of nodes. Delete it and create it again.")
         }
         let current = inLog.machine.definition
-        if let basis = request.basis, basis != inLog.planned ?? current {
+        // The operation was selected before the lock was acquired.
+        let isOvertaken = isMetadataOnly && (inLog.planned != nil || !current.differsOnlyInMetadata(from: request.definition))
+        let expected = inLog.planned ?? current
+        if isOvertaken || request.basis ?? expected != expected {
             throw vm.error(.refused, "\(name) was changed by another request. Review its settings and try again. See: apus vm show \(name)")
         }
         if let obstacle = current.encryptionObstacle(toBecoming: request.definition) { throw vm.error(.invalid, obstacle) }

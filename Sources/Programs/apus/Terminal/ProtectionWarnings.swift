@@ -49,7 +49,9 @@ extension NodeClient {
     /// Warns if no node could start the changed VM, and shows the backup plans that it would leave with its new tags.
     func warn(aboutChanging old: VMDefinition, to new: VMDefinition) async {
         if old != new { await warnIfUnableToStart(new, showsNotes: old.hostDevices != new.hostDevices) }
-        if old.isFaultTolerant == true { await warnAboutSuspension(of: old.name) }
+        if old.isFaultTolerant == true, let status = try? await machine(old.name) {
+            if status.planned != nil || !old.differsOnlyInMetadata(from: new) { Console.warn(aboutSuspending: status) }
+        }
         if old.tags != new.tags { await warnAboutRuleSets(changing: old, to: new) }
         guard !Set(old.tags ?? []).isSubset(of: new.tags ?? []) else { return }
         await warn(about: ProtectionImpactRequest(tags: [old.name.rawValue: new.tags ?? []]))

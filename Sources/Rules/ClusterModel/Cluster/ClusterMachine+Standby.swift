@@ -6,6 +6,11 @@ extension ClusterMachine {
             && (planned == nil || planned?.isFaultTolerant == true)
     }
 
+    /// Whether the VM has a standby that a change to this definition leaves in place. A change can also apply pending settings.
+    public func keepsStandby(whenChangedTo definition: VMDefinition) -> Bool {
+        checkpointStandby != nil && planned == nil && machine.definition.differsOnlyInMetadata(from: definition)
+    }
+
     /// Whether a source may release output that its standby has not acknowledged.
     ///
     /// The absence of the standby would prove nothing, because a node's copy of the configuration can predate the assignment.

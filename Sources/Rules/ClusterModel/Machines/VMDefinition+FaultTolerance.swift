@@ -14,6 +14,14 @@ extension VMDefinition {
     /// The ``faultToleranceConflict`` of a filtered adapter.
     public static let firewallConflict = "a firewall, because the standby would lack the state of its connections"
 
+    /// Whether another definition differs only in settings that neither QEMU nor the disks depend on, so that a standby can stay.
+    public func differsOnlyInMetadata(from other: VMDefinition) -> Bool {
+        var copy = other
+        (copy.description, copy.tags) = (description, tags)
+        (copy.resetsConnections, copy.freezesForBackup) = (resetsConnections, freezesForBackup)
+        return copy == self
+    }
+
     /// The memory of the relay; 0 without fault tolerance.
     public var checkpointBufferMiB: Int { isFaultTolerant == true ? FaultTolerance.bufferMiB : 0 }
 }

@@ -11,7 +11,7 @@ extension VMOperation {
         case .failover: "being failed over"
         case .save: "being saved"
         case .migrate, .moveToSite, .drain, .rescue: "being prepared for migration"
-        case .change, .editTemplate, .snapshot, .control: "being changed"
+        case .change, .editTemplate, .editMetadata, .snapshot, .control: "being changed"
         case .clone, .backUp, .moveDisks, .convertDisks, .replicate: "being copied"
         case .replaceQEMU: "being moved to a new QEMU process"
         case .delete: "being deleted"

@@ -6,6 +6,8 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
     case control
     /// Changes the name, description, tags or cloud-init settings of a template, or converts it to a VM.
     case editTemplate
+    /// Changes only the policy or settings that QEMU does not use, such as tags, of a VM that has a standby.
+    case editMetadata
     /// Moves the running guest to a new QEMU process on the same node.
     case replaceQEMU
 
@@ -36,7 +38,7 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
         case .start, .restart, .shutDown, .powerOff, .migrate, .moveToSite, .change, .editTemplate, .snapshot, .clone, .backUp, .moveDisks,
             .convertDisks,
             .delete, .control, .replicate, .growDisk, .restartAfterCrash, .drain, .rescue, .hostShutdown, .clusterShutdown, .failover,
-            .reconcile, .step, .replaceQEMU:
+            .reconcile, .step, .replaceQEMU, .editMetadata:
             .shortOperation
         }
     }
@@ -60,7 +62,7 @@ public enum VMOperation: Hashable, Sendable, CaseIterable {
         switch self {
         case .powerOff, .create, .replicate, .growDisk, .restartAfterCrash, .hostShutdown, .clusterShutdown, .failover, .reconcile, .step:
             .nothing
-        case .control, .resizeMemory: .monitor
+        case .control, .resizeMemory, .editMetadata: .monitor
         case .start, .restart, .shutDown, .delete: .process
         case .migrate, .moveToSite, .drain, .rescue, .clone, .backUp, .moveDisks, .convertDisks, .replaceQEMU, .buildStandby: .disks
         case .save, .change, .editTemplate, .snapshot: .diskContent
