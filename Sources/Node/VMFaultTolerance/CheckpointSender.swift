@@ -296,7 +296,7 @@ package actor CheckpointSender: NodeComponent {
     private nonisolated var hasCrashed: Bool { local.process.hasEnded || !local.process.folder.hasCheckpointRelay }
 
     /// A process that crashes closes its sockets before it is gone. A drop in that moment would turn the takeover into a reboot.
-    private func awaitCrash() async { await poll(within: .seconds(1), every: .milliseconds(20)) { () -> Bool in hasCrashed } }
+    private func awaitCrash() async { await poll(within: .seconds(3), every: .milliseconds(20)) { () -> Bool in hasCrashed } }
 
     private static func reason(for failure: CheckpointStatus.Failure) -> StandbyDropReason {
         switch failure.kind {
