@@ -4,8 +4,9 @@ import NBDClient
 import SeededRandom
 import TestSupport
 import Testing
+import UnixSockets
 
-/// Tests the guarantees for disk writes with two real relays. The test plays both QEMUs, so it controls every step.
+/// Tests the guarantees for disk writes and frames with two real relays. The test plays both QEMUs, so it controls every step.
 @Suite(.serialized) struct RelayRuleTests {
     @Test("Writes wait for the acknowledgment, and a takeover replays them")
     func takeover() async throws {
@@ -113,6 +114,81 @@ import Testing
         try await client.setPaused(false)
         try pair.awaitResume()
     }
+
+    @Test(
+        "A standby attracts the frames of a silent source, and delivers them only at the takeover",
+        .enabled(if: geteuid() == 0, "creating a network namespace needs root"))
+    func bufferedFrames() async throws {
+        let network = try await TapNetwork()
+        let pair = try await RelayPair(standbyNetwork: network)
+        let qemu = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        let frames = StreamSocket(descriptor: qemu)
+        let isBound = UnixSocket.bind(qemu, to: pair.standby.paths.qemuFrames(port: TapNetwork.adapter.port))
+        try #require(isBound)
+        try await network.send("before-the-failure")
+        let state = try pair.checkpoint()
+        try await pair.source.awaitStatus("checkpoint 1") { $0.checkpoint == 1 }
+
+        let announcements = try await network.sentFrameCount
+        try await pair.source.process.end()
+        let hasAnnounced = try await eventually(within: 60) { try await network.sentFrameCount > announcements }
+        try #require(hasAnnounced, "The standby did not announce the guest's MAC address.")
+        try await network.send("during-the-failure")
+        let isDeliveredEarly = frames.isReadable(within: .milliseconds(200))
+        #expect(!isDeliveredEarly)
+
+        try await pair.takeOver(expecting: state)
+        frames.setTimeout(.seconds(60))
+        let buffer = SharedBytes(count: 2_048)
+        var delivered = ""
+        while !delivered.contains("during-the-failure") {
+            let count = try buffer.withBuffer { (bytes) throws(CheckpointError) -> Int in try frames.readSome(into: bytes) }
+            delivered += String(decoding: buffer[0..<count].array.filter { $0 > 32 && $0 < 127 }, as: UTF8.self)
+        }
+        #expect(!delivered.contains("before-the-failure"))
+    }
+}
+
+/// A private network namespace with one tap, behind which the guest has the address 10.77.0.2.
+private struct TapNetwork {
+    static let adapter = CheckpointAdapter(port: 0, tap: "tap0", mac: [0x52, 0x54, 0, 0, 0, 2])
+
+    /// The command that runs a program in the namespace.
+    let prefix: [String]
+    private let holder: TestProcess
+    private let directory: TemporaryPath
+
+    init() async throws {
+        let directory = try TemporaryPath.directory("tap")
+        let log = directory.path + "/log"
+        let script = "ip tuntap add tap0 mode tap && ip address add 10.77.0.1/24 dev tap0 && echo ready && exec sleep 600"
+        let holder = try TestProcess(["unshare", "--net", "sh", "-c", script], log: log)
+        let isReady = try await eventually(within: 60, every: 5) { try String(contentsOfFile: log, encoding: .utf8).contains("ready\n") }
+        guard isReady else { throw MissedDeadline("the namespace has no tap") }
+        prefix = ["nsenter", "--net=/proc/\(holder.id)/ns/net"]
+        self.holder = holder
+        self.directory = directory
+    }
+
+    /// Enables the tap. Call it after the relay has attached to the tap, so that the link has a carrier at once.
+    func enable() async throws {
+        let commands = "link set tap0 up\nneighbor add 10.77.0.2 lladdr 52:54:00:00:00:02 dev tap0\n"
+        try await checkProgram(prefix + ["ip", "-batch", "-"], input: commands)
+    }
+
+    /// Sends a datagram to the guest.
+    func send(_ text: String) async throws { try await checkProgram(prefix + ["bash", "-c", "echo \(text) >/dev/udp/10.77.0.2/9"]) }
+
+    /// The number of frames that the relay has written to the tap.
+    var sentFrameCount: Int {
+        get async throws {
+            let line = try await checkProgram(["grep", "tap0:", "/proc/\(holder.id)/net/dev"])
+            // The name, the received bytes and the received frames.
+            let fields = line.split { $0 == " " || $0 == ":" }
+            guard fields.count > 2, let count = Int(fields[2]) else { throw Unexpected("unknown counters: \(line)") }
+            return count
+        }
+    }
 }
 
 /// A source and a standby after the initial copy, with one disk of three blocks.
@@ -134,14 +210,18 @@ private final class RelayPair {
     /// What the standby's QEMU must have received.
     private var expectedMemory: [UInt8]
 
-    init() async throws {
+    /// - Parameter standbyNetwork: Gives the standby a network adapter.
+    init(standbyNetwork: TapNetwork? = nil) async throws {
         // Direct I/O needs a real file system.
         let directory = try TemporaryPath.directory("relays", in: "/var/tmp")
         let (root, generation) = (directory.path, Self.generation)
         try Data(count: 3 * Self.blockSize).write(to: URL(filePath: root + "/volume"))
         let devices = CheckpointDevices(disks: [CheckpointDisk(name: "disk", location: .file(path: root + "/volume"))], adapters: [])
         let source = try await TestRelay(directory: root + "/source", isStandby: false, devices: devices)
-        let standby = try await TestRelay(directory: root + "/standby", isStandby: true, devices: devices)
+        let standbyDevices = CheckpointDevices(disks: devices.disks, adapters: standbyNetwork == nil ? [] : [TapNetwork.adapter])
+        let standby = try await TestRelay(
+            directory: root + "/standby", isStandby: true, devices: standbyDevices, prefix: standbyNetwork?.prefix ?? [])
+        try await standbyNetwork?.enable()
 
         let listener = try StreamListener(path: standby.paths.incomingStream)
         try await standby.client.receive(generation: generation, link: root + "/standby.sock")
