@@ -83,7 +83,7 @@ let package = Package(
         library("Rules/ReservationRules"),
         library("Rules/Validation", ["ClusterModel"]),
 
-        // C; all but zlib are imported by exactly one target.
+        // C; all but zlib and CLocalDisk are imported by exactly one target.
         // No pkgConfig: Corosync's asks for -pthread by way of libqb, which SwiftPM refuses with a warning.
         .systemLibrary(
             name: "CCorosync", path: "Sources/Clients/C/CCorosync",
