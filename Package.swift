@@ -425,7 +425,10 @@ let package = Package(
         tests("MemoryRelayTests", ["TestSupport", "MemoryRelay", "NodeIdentity", "SeededRandom", "UnixSockets"]),
         tests(
             "CheckpointTests",
-            ["TestSupport", "Checkpoints", "Lab", "NBDClient", "Processes", "QMP", "SeededRandom", "UnixSockets", "apus-checkpoint", logging]),
+            [
+                "TestSupport", "Checkpoints", "Lab", "NBDClient", "Processes", "QMP", "SeededRandom", "UnixSockets", "apus-checkpoint",
+                logging,
+            ]),
         tests("CloudInitSeedTests", ["TestSupport", "CloudInitSeed", "ClusterModel"]),
         tests("DiskImagesTests", ["TestSupport", "Checksums", "DiskImages", "Executors", "Processes", "SeededRandom", subprocess]),
         tests("SourceDisksTests", ["DiskImages", "Executors", "Lab", "Processes", "SeededRandom", "SourceDisks", "SourceHosts"]),

@@ -63,11 +63,7 @@ public struct CheckpointRelayClient: Sendable {
     }
 
     /// Returns the status.
-    ///
-    /// - Parameter revision: Waits up to five seconds until ``CheckpointStatus/revision`` differs from this value. nil does not wait.
-    public func status(after revision: UInt64? = nil) async throws(CheckpointError) -> CheckpointStatus {
-        try await call(.status(afterRevision: revision))
-    }
+    public func status() async throws(CheckpointError) -> CheckpointStatus { try await call(.status) }
 
     @discardableResult
     private func call(_ request: CheckpointRequest) async throws(CheckpointError) -> CheckpointStatus {

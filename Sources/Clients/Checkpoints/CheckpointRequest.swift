@@ -11,7 +11,7 @@ public enum CheckpointRequest: Hashable, Sendable, Codable {
     case setPaused(isPaused: Bool)
     case receive(generation: UInt64, link: String)
     case takeOver(generation: UInt64, disks: [CheckpointDisk])
-    case status(afterRevision: UInt64?)
+    case status
 
     /// How long the relay waits for the effect of a request. The work continues after this time.
     public static let timeout = Duration.seconds(20)

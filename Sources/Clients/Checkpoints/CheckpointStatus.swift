@@ -58,8 +58,6 @@ public struct CheckpointStatus: Hashable, Sendable, Codable {
         }
     }
 
-    /// Increases when ``phase``, ``generation``, ``failure``, ``diskProblem`` or ``isPaused`` changes.
-    public var revision: UInt64 = 0
     /// The role of the relay.
     public var phase: Phase
     /// The generation of the standby. Absent in the phase ``Phase/unprotected``.

@@ -77,7 +77,7 @@ public final class CheckpointRelay: Sendable {
         case .setPaused(let isPaused): try setPaused(isPaused)
         case .receive(let generation, let link): try receive(generation: generation, link: link)
         case .takeOver(let generation, let disks): try takeOver(generation: generation, disks: disks)
-        case .status(let revision): if let revision { status.awaitChange(after: revision, within: .seconds(5)) }
+        case .status: break
         }
     }
 

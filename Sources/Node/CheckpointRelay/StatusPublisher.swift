@@ -1,6 +1,6 @@
 import Checkpoints
 
-/// The status of the relay, on whose changes requests can wait.
+/// The status of the relay. It logs each change of the state.
 final class StatusPublisher: Sendable {
     private let status: Monitor<CheckpointStatus>
 
@@ -14,11 +14,8 @@ final class StatusPublisher: Sendable {
             change(&status)
             let isSameState = status.phase == old.phase && status.generation == old.generation && status.failure == old.failure
             guard !isSameState || status.diskProblem != old.diskProblem || status.isPaused != old.isPaused else { return }
-            status.revision += 1
             let details = [status.generation.map { "generation \($0)" }, status.failure?.message, status.diskProblem]
             log(([status.phase.rawValue] + details.compactMap { $0 }).joined(separator: ", "))
         }
     }
-
-    func awaitChange(after revision: UInt64, within limit: Duration) { status.wait(within: limit) { $0.revision != revision } }
 }
