@@ -258,7 +258,8 @@ struct FaultToleranceLabTests {
             let change = await #expect(throws: APIError.self) { _ = try await existing.client(n1).changeMachine(existing.name, request) }
             vm = GuestMachine(stage, number: 3)
             vm.change = { $0.isFaultTolerant = true }
-            let creation = await #expect(throws: APIError.self) { [vm] in try await vm.create(bootsFromDisk: false) }
+            let new = vm
+            let creation = await #expect(throws: APIError.self) { _ = try await new.create(bootsFromDisk: false) }
             for refusal in [change, creation] {
                 let message = refusal?.message ?? ""
                 #expect(message.contains("two nodes with QEMU 11.1 or later") && message.contains("n2 has QEMU \(version)"), "\(message)")
