@@ -62,10 +62,14 @@ struct SettingsTableTests {
     @Test("Each setting changes its property, and any sequence of settings survives a file", arguments: UInt64(0)..<8)
     func sequences(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
-        let base = try VMDefinitionFile.parse(Self.text, fileName: "a")
+        let sample = try VMDefinitionFile.parse(Self.text, fileName: "a")
+        // Fault tolerance excludes a thin disk, and the TPM of a Windows guest.
+        let plainText = Self.text.replacing("thin: true", with: "thin: false").replacing("guest: windows\n", with: "")
+        let plain = try VMDefinitionFile.parse(plainText, fileName: "a")
         let all = Self.table.vm.map { ($0, "") } + Self.table.disk.map { ($0, ".root") } + Self.table.adapter.map { ($0, ".lan") }
-        var combined = base
+        var combined = seed.isMultiple(of: 2) ? sample : plain
         for (setting, suffix) in all.filter(\.0.isSettable).shuffled(using: &random) {
+            let base = setting.key == "faultTolerance" ? plain : sample
             func change(_ definition: VMDefinition, _ value: String) -> VMDefinition? {
                 let changed = try? VMDefinitionFile.change(definition, setting.key + suffix, to: value)
                 return changed.flatMap { DefinitionRules.problems(in: $0).isEmpty ? $0 : nil }

@@ -24,6 +24,7 @@ public struct COLOConnection {
     public mutating func finishInitialCopy(hasCompleted: () -> Bool) throws(CheckpointError) {
         // MIG_RP_MSG_SHUT with the status 0.
         try socket.write([0, 1, 0, 4, 0, 0, 0, 0])
+        unparsed = unparsed.upperBound..<unparsed.upperBound
         var isLastRound = false
         while !isLastRound {
             isLastRound = hasCompleted()

@@ -190,7 +190,8 @@ public struct CheckpointStorm: Sendable {
             return false
         }
         state.appliedIndex += 1
-        if isTraced { trace("entry \(place.index): \(command)") }
+        // The first entry has a dictionary, whose order differs between runs.
+        if isTraced, place.index > 1 { trace("entry \(place.index): \(command)") }
         return true
     }
 
