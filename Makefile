@@ -100,7 +100,7 @@ storm: setup
 	$(STORM_TEST) APUS_MINUTES=$(or $(MINUTES),20) Lab/storm.sh FailureStormTests
 
 operation-storm: setup
-	$(STORM_TEST) APUS_MINUTES=$(or $(MINUTES),100) APUS_ONLY=$(ONLY) APUS_SKIP=$(SKIP) Lab/storm.sh OperationStormTests
+	$(STORM_TEST) APUS_MINUTES=$(or $(MINUTES),100) APUS_ONLY=$(ONLY) APUS_SKIP=$(SKIP) APUS_DEBIAN=$(DEBIAN) Lab/storm.sh OperationStormTests
 
 site-storm: setup
 	$(STORM_TEST) APUS_MINUTES=$(or $(MINUTES),100) Lab/storm.sh SiteStormTests

@@ -70,8 +70,8 @@ case ${1:-} in
   installer) packages=(mmdebstrap squashfs-tools xorriso dosfstools mtools cpio zstd python3) ;;
   node | ceph-node)
     packages=(
-      corosync gdisk iproute2 iputils-ping kmod libiscsi7 libnbd0 libsqlite3-0 lsscsi nftables ovmf perl procps qemu-system-x86 qemu-utils
-      sg3-utils socat swtpm swtpm-tools udev
+      corosync cryptsetup-bin e2fsprogs fuse3 gdisk iproute2 iputils-ping kmod libiscsi7 libnbd0 libsqlite3-0 lsscsi nftables openssh-client
+      ovmf perl procps qemu-system-x86 qemu-utils restic sg3-utils socat swtpm swtpm-tools udev
     )
     [ "$1" = node ] || packages+=("${ceph[@]}")
     ;;

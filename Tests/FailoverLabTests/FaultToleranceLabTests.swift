@@ -19,7 +19,8 @@ struct FaultToleranceLabTests {
         let trace: String
         var stage: ClusterStage { vm.stage }
 
-        static func run(_ story: (Scene) async throws -> Void) async throws {
+        /// - Parameter isEncryptedUEFI: Whether the guest boots through UEFI from an encrypted disk, instead of from a kernel file.
+        static func run(isEncryptedUEFI: Bool = false, _ story: (Scene) async throws -> Void) async throws {
             let installQEMU: (Lab) async throws -> Void = { lab in
                 let system = try await lab.tools.system(of: LabTools.faultToleranceRelease)
                 for node in lab.nodes {
@@ -33,8 +34,12 @@ struct FaultToleranceLabTests {
                 try await stage.settle()
                 try await GuestMachine.prepare(stage)
                 var vm = GuestMachine(stage, number: 2, guest: .linux)
-                vm.change = { $0.isFaultTolerant = true }
-                try await vm.create(bootsFromDisk: false)
+                vm.change = { definition in
+                    definition.isFaultTolerant = true
+                    if isEncryptedUEFI { (definition.firmware, definition.isEncrypted) = (.uefi, true) }
+                }
+                if isEncryptedUEFI { try await stage.shell.run("apus encryption key create --output recovery.key") }
+                try await vm.create(bootsFromDisk: isEncryptedUEFI)
                 _ = try await vm.client(n1).startMachine(vm.name)
                 let scene = Scene(vm: vm, trace: "/var/tmp/apus-trace-\(UUID())")
                 defer { unlink(scene.trace) }
@@ -239,6 +244,33 @@ struct FaultToleranceLabTests {
             // The guest reports a record when its write has completed, which for a held write is before the volume has it.
             #expect(try await vm.journal().last >= vm.lastRecord())
             try await vm.checkJournal()
+        }
+    }
+
+    @Test(
+        "An encrypted UEFI guest continues after a backup, a drain and a save, and a restored one gets a standby", .timeLimit(.minutes(20)))
+    func lifecycle() async throws {
+        try await Scene.run(isEncryptedUEFI: true) { scene in
+            let (vm, shell) = (scene.vm, scene.stage.shell)
+            let repository = try TemporaryPath.directory("repository", in: "/tmp")
+            try await scene.survives {
+                try await scene.takesOver { try await $0.powerOff() }
+                var before = try await scene.awaitStandby()
+                try await shell.run("apus backup add plan \(vm.name) --to \(repository.path) --no-verify; apus backup run plan")
+                before = try await scene.awaitStandby(replacing: before.process)
+                for node in [before.standby, before.owner] {
+                    try await shell.run("apus node pause \(node) --drain")
+                    try await vm.waitUntil(within: 60, "The drained node keeps a process.") { try vm.processes(on: node).isEmpty }
+                    try await scene.awaitResponses()
+                    try await shell.run("apus node resume \(node)")
+                    try await scene.awaitStandby()
+                }
+                try await shell.run("apus vm save \(vm.name); apus vm start \(vm.name)")
+                try await scene.takesOver { try await $0.powerOff() }
+            }
+            try await shell.run("apus vm stop \(vm.name) --force; apus vm delete \(vm.name) --yes --purge; apus backup restore \(vm.name)")
+            try await vm.waitUntil(within: 180, every: 500) { try await scene.stage.lab.guestResponds(at: Scene.address) }
+            try await scene.survives { try await scene.takesOver { try await $0.powerOff() } }
         }
     }
 

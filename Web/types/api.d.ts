@@ -11,7 +11,7 @@ interface AccessTokenReply {
 interface Acknowledgment {
   acknowledgedAt: number  // When the warning was acknowledged, in milliseconds since 1970.
   id: string  // The ID of the warning.
-  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica' | 'firewall' | 'memory' | 'device'  // What the warning affects.
+  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica' | 'firewall' | 'memory' | 'device' | 'fault-tolerance'  // What the warning affects.
   message: string  // The text of the warning.
   node?: string  // The node that the warning is about.
   reason: string  // Why the user accepts the warning.
@@ -709,7 +709,7 @@ interface NodeFacts {
   bridgeFaults?: Record<string, { kind: 'down' | 'detached' | 'blocked' | 'no-uplink', uplink?: string }>  // Bridges that are down or have no forwarding uplink, by name. A routed or host-only bridge has no uplink. Absent from older versions.
   bridges: string[]
   certificateWarning?: string  // The warning about a console certificate that expires soon. Absent for none.
-  condition?: { deviceFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, facilityFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, fenceDevices: Record<string, boolean>, firewallFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], memoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, missingFiles?: string[], repositoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, shareFaults?: Record<string, string>, storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string, osdFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }, writeFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' } })[] }  // The state of its storage, links and fencing. Absent outside a cluster and from an older version.
+  condition?: { deviceFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, facilityFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, fenceDevices: Record<string, boolean>, firewallFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], memoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, missingFiles?: string[], repositoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, shareFaults?: Record<string, string>, standbyGenerations?: Record<string, number>, storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string, osdFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }, writeFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' } })[] }  // The state of its storage, links and fencing. Absent outside a cluster and from an older version.
   cpuAddressBits?: number  // Width of the host's physical addresses.
   cpuFeatures?: string[]  // CPU features that are available to guests on this node, by their QEMU names. Absent from older versions.
   cpuModels: string[]  // CPU models that the node's QEMU can run with this accelerator.
@@ -797,7 +797,7 @@ interface ProtectionProblem {
   canAcknowledge?: boolean  // Whether an administrator can acknowledge the problem. True only if it and all of its effects are warnings.
   causedBy?: string  // The ID of the problem that causes this one. Absent if this problem is a cause.
   id?: string  // Identifies the problem until its text or its effects change. Absent for an effect of another problem.
-  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica' | 'firewall' | 'memory' | 'device'
+  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica' | 'firewall' | 'memory' | 'device' | 'fault-tolerance'
   machines: string[]  // The affected VMs.
   message: string
   node?: string  // The node that the problem is about.
@@ -1140,6 +1140,7 @@ interface VMDefinition {
   id: string  // SMBIOS system UUID of the VM.
   interfaces: VMInterface[]  // Network adapters.
   isEncrypted?: boolean  // Whether the data of the VM is encrypted at rest. To change it, run `apus vm encrypt NAME` or `apus vm decrypt NAME`. Default: false.
+  isFaultTolerant?: boolean  // Experimental: whether the guest continues on a standby when its node fails. It slows the guest and its network. Default: false.
   isTemplate?: boolean  // Whether the VM is a template. A template cannot start. Only its name, description, tags and cloud-init settings can change. Default: false.
   machineType: string  // Versioned QEMU machine type: pc-q35-VERSION or pc-i440fx-VERSION.
   maxMemoryMiB?: number  // Size up to which memory can be added while the VM runs.

@@ -12,9 +12,12 @@ struct OperationStormTests {
     @Test("Concurrent operations keep all disks, copies and guests intact")
     func storm() async throws {
         let settings = try await StormSettings(ProcessInfo.processInfo.environment)
-        print("    To repeat: make operation-storm SEED=\(settings.seed) MINUTES=\(settings.minutes) STORAGE=\(settings.storage)")
+        let options = "SEED=\(settings.seed) MINUTES=\(settings.minutes) STORAGE=\(settings.storage) DEBIAN=\(settings.release ?? "")"
+        print("    To repeat: make operation-storm \(options)")
+        var system: String?
+        if let release = settings.release { system = try await LabTools.find().system(of: release) }
         let directory = try TemporaryPath.directory("storm", in: "/tmp")
-        try await TwoSites.run(hq: settings.storage.usualNodeCount, dr: 1, storage: settings.storage) { sites in
+        try await TwoSites.run(hq: settings.storage.usualNodeCount, dr: 1, storage: settings.storage, system: system) { sites in
             guard settings.includes("warm-import") else {
                 return try await OperationStorm(sites, settings: settings, directory: directory.path).run()
             }
@@ -30,6 +33,8 @@ struct StormSettings: Sendable {
     let seed: UInt64
     let minutes: Double
     let storage: LabStorage
+    /// The Debian release of the nodes; nil for that of the host.
+    let release: String?
     private let selected: Set<String>
 
     @MainActor
@@ -39,6 +44,7 @@ struct StormSettings: Sendable {
         else { throw Unexpected("SEED and MINUTES must be numbers that are not negative.") }
         (self.seed, self.minutes) = (seed, minutes)
         storage = try LabStorage(environment: environment, allowing: [.iscsi, .ceph, .mixed, .nfs])
+        release = environment["APUS_DEBIAN"].flatMap { $0.isEmpty ? nil : $0 }
         var unavailable: [String] = storage.hasCeph ? [] : StormOperation.onCeph.map(\.name) + StormFault.onCeph.map(\.rawValue)
         if storage == .iscsi { unavailable += StormOperation.onBackends.map(\.name) }
         let names: [String] = StormOperation.all.map(\.name) + StormFault.allCases.map(\.rawValue)

@@ -83,6 +83,12 @@ struct StormOperation {
             }
             try await call.apus("vm replace-qemu \(call.vm)")
         },
+        whileRunning("record-connections") { call in
+            let isEnabled = call.pick([true, false])
+            try await call.apus("vm set \(call.vm) resetConnections=\(isEnabled)") {
+                (($0.planned ?? $0.machine.definition).resetsConnections ?? true) == isEnabled
+            }
+        },
         whileRunning("migrate") { try await $0.apus("vm migrate \($0.vm) \($0.pick(["", "--quick"]))") },
         Self("move", when: \.vm.mayBeStopped) { call in
             let node = call.pick(call.storm.lab.nodes).name

@@ -49,7 +49,6 @@ struct BackUpMachine: RemoteCommand {
             try await client.call(Endpoints.cancelBackup, name)
             return try show(["cancelled": name.rawValue]) { "The backup of \(name) was canceled." }
         }
-        await client.warnAboutSuspension(of: name)
         let note = { @Sendable in try await client.waiting(.seconds(5)).machine(name).note }
         let end = { @Sendable in _ = try await client.call(Endpoints.cancelBackup, name) }
         guard let folder else {

@@ -102,7 +102,6 @@ struct MigrateMachine: RemoteCommand {
         if let limit = maxDowntime ?? maxBlackout { order.maxBlackoutMilliseconds = limit }
         order.compression = compression
         if plan { return try await showPlan(client.planMigration(order)) }
-        await client.warnAboutSuspension(of: name)
         try await carryOut(with: client) { [order] () async throws(APIError) in try await client.startMigration(order) }
     }
 

@@ -9,8 +9,8 @@ extension Console {
     }
 
     /// Warns if the VM has a standby, which the operation drops.
-    static func warn(aboutSuspending status: VMStatus?) {
-        guard let status, status.faultTolerance?.standby != nil else { return }
+    static func warn(aboutSuspending status: VMStatus) {
+        guard status.faultTolerance?.standby != nil else { return }
         warn([FaultTolerance.suspensionWarning(about: status.machine.name)])
     }
 }
@@ -22,9 +22,6 @@ extension NodeClient {
     func warn(about change: ProtectionImpactRequest) async {
         Console.warn((try? await call(Endpoints.protectionImpact, body: change))?.warnings)
     }
-
-    /// Warns if an operation is about to drop the standby of a VM. The operation itself reports a VM that cannot be read.
-    func warnAboutSuspension(of name: VMName) async { Console.warn(aboutSuspending: try? await machine(name)) }
 
     /// Warns if no node could start the VM. The command proceeds without the warning if the check fails, as it does on an older node.
     ///
