@@ -74,6 +74,8 @@ public struct LabTools: Hashable, Sendable, Codable {
     ///   - hasCeph: Also installs the daemons and libraries of Ceph.
     public func system(of release: String, hasCeph: Bool = false) async throws(LabError) -> String {
         let packages = hasCeph ? "ceph-node" : "node"
+        // The other system has only the checkout, and not the links to it in the build cache.
+        let scripts = URL(filePath: self.scripts).resolvingSymlinksInPath().path
         try await Command.check([scripts + "/../Packaging/in-release", release, scripts + "/setup.sh", packages], seconds: 900)
         return "/var/cache/apus-build/" + release
     }
