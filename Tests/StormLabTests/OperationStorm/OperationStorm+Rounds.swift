@@ -35,6 +35,7 @@ extension OperationStorm {
         let family = usesImage ? StormOperation.onImages : StormOperation.onVMs
         let fault = generator.chance(600) ? generator.pick(settings.faults + settings.faults.filter { $0 == .cancel }) : nil
         var vm = oldVMs[generator.below(oldVMs.count)]
+        if let protected = oldVMs.first(where: { $0.status?.faultTolerance != nil }), generator.chance(600) { vm = protected }
         let oldImage = oldImages[generator.below(oldImages.count)]
         // The node that does the first operation is slow, so that the other node can overtake it.
         let nodes = lab.nodes.shuffled(using: &generator)

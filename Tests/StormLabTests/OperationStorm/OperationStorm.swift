@@ -59,6 +59,8 @@ final class OperationStorm {
     var checks: [@MainActor () async throws -> Void] = []
 
     var kernel = ""
+    /// Whether new VMs with thick disks are fault-tolerant.
+    private var usesFaultTolerance = false
 
     init(_ sites: TwoSites, settings: StormSettings, directory: String, sourceHost: LabSourceHost? = nil) {
         self.sourceHost = sourceHost
@@ -95,6 +97,8 @@ final class OperationStorm {
 
     private func runRounds() async throws {
         kernel = try await StepGuest.kernel(in: lab)
+        let qemuVersion = try await sites.hq.client().facts().qemuVersion
+        usesFaultTolerance = settings.includes("fault-tolerance") && FaultTolerance.supports(qemuVersion: qemuVersion)
         try await lab.makeVolume(lun: 3, label: "csv2")
         try await sites.dr.apus("site set hq --volume csv1=csv1 --volume csv2=csv1")
         for label in Self.volumes { volumeIDs[label] = try await volume(label)?.id }
@@ -174,7 +178,11 @@ final class OperationStorm {
             try await require("vm create \(file) --image \(image)\(isEncrypted ? " --encrypted" : "")")
             vm.presence.wasCreated = true
         }
-        for vm in vms.filter({ !$0.isRunning }).shuffled(using: &generator).dropFirst(vms.count - 2) {
+        var starting = Array(vms.filter { !$0.isRunning }.shuffled(using: &generator).dropFirst(vms.count - 2))
+        // Only a running VM has a standby.
+        let protected = vms.filter { $0.status?.machine.definition.isFaultTolerant == true }
+        if let vm = protected.first, protected.allSatisfy(\.isStopped), !starting.contains(where: { $0 === vm }) { starting.append(vm) }
+        for vm in starting {
             vm.allow([.starts])
             try await require("vm start \(vm)")
             hasChanges = true
@@ -249,7 +257,7 @@ final class OperationStorm {
             text += "\n  - { name: extra, size: 8 MiB, thin: \(isThin), bus: \(emulatedBus.rawValue) }"
         }
         text += "\nnetworks: [{ name: lan, bridge: br0, model: \(emulatedBus.map { $0 == .sata ? "e1000e" : "vmxnet3" } ?? "virtio") }]"
-        if isThin { text += "\ntags: [filtered]" }
+        if isThin { text += "\ntags: [filtered]" } else if usesFaultTolerance { text += "\nfaultTolerance: true" }
         let path = "\(directory)/\(name).yaml"
         try Data(text.utf8).write(to: URL(filePath: path))
         return path
