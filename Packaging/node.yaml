@@ -25,7 +25,7 @@ addresses:
 # The iSCSI target that the node logs in to directly. Use the same target
 # on all nodes and a unique initiator name on each. Without this section,
 # the node uses the shared disks that the host kernel provides through
-# Fibre Channel or open-iscsi. Local and Ceph volumes need no settings here.
+# Fibre Channel or open-iscsi. Local, Ceph and NFS volumes need nothing here.
 #san:
 #  portal: 10.74.0.100:3260
 #  target: iqn.2001-05.com.example:storage

@@ -14,8 +14,9 @@ struct BackUpCluster: RemoteCommand {
             To restore the file, use `apus cluster create --from-backup` or `apus cluster restore`.
 
             SECRETS
-            The file contains password and token hashes, webhook secrets, mail server passwords and cloud-init data. Only its owner can \
-            read it. It does not contain the cluster's private keys, encryption keys, Ceph keys or the passwords of fence devices.
+            The file contains password and token hashes, two-factor keys, webhook secrets, mail server passwords, the client secret for \
+            single sign-on, and cloud-init data. Only its owner can read it. It does not contain the cluster's private keys, encryption \
+            keys, Ceph keys, the passwords of shares and fence devices, or the bind password of a directory.
 
             SCHEDULE
             Back up daily, and store the file outside the nodes and the SAN. An existing file is replaced atomically. For example, add \

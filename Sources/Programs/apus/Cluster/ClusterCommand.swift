@@ -122,6 +122,8 @@ struct DestroyCluster: RemoteCommand {
             Stop all VMs first. The volumes and their data are kept. The witness disk is erased. The command asks for confirmation. If a \
             node is unreachable, use --force to skip it, and later run the command with --local on that node.
 
+            The nodes delete their encryption keys. Encrypted VMs are then readable only with their recovery keys.
+
             With --local, only this node becomes standalone. Use it on an evicted node, or on a node whose cluster no longer exists.
 
             EXAMPLES
@@ -143,6 +145,9 @@ struct DestroyCluster: RemoteCommand {
         let what =
             local
             ? "Delete the cluster configuration from this node and make it standalone" : "Destroy cluster \(name.map { "\($0)" } ?? "")"
+        if !yes, !local, let keys = try? await client.call(Endpoints.encryptionStatus).keys, !keys.isEmpty {
+            Console.warn(["The nodes delete their encryption keys. Encrypted VMs are then readable only with their recovery keys."])
+        }
         if !yes { try Question(text: "\(what)?", refusal: "Nothing was changed.").confirm() }
         let request = DestroyClusterRequest(name: name, localOnly: local, force: force)
         try await follow(try await client.call(Endpoints.destroyCluster, body: request), asking: client)

@@ -79,7 +79,7 @@ extension VMOperation {
             case .passthrough: self == .migrate ? .refuse : .run
             case .checkpointing: self == .moveToSite ? .refuse : .suspend
             }
-        case .editMetadata: activity == .checkpointing ? .run : VMOperation.change.admission(during: activity)
+        case .editMetadata: activity == .checkpointing ? .run : VMOperation.editTemplate.admission(during: activity)
         case .replaceQEMU:
             switch activity {
             case .interruptedRevert: .run
