@@ -33,9 +33,7 @@ struct AdmissionTests {
 
     @Test("A template refuses exactly the operations that run its guest or change it")
     func template() {
-        let refused: Set<VMOperation> = [
-            .start, .restart, .restartAfterCrash, .control, .change, .editMetadata, .snapshot, .replaceQEMU, .buildStandby,
-        ]
+        let refused: Set<VMOperation> = [.start, .restart, .restartAfterCrash, .control, .change, .snapshot, .replaceQEMU, .buildStandby]
         for operation in VMOperation.allCases {
             let expected: OperationAdmission = refused.contains(operation) ? .refuse : .run
             #expect(operation.admission(during: .template) == expected, "\(operation)")
