@@ -53,7 +53,7 @@ struct AdmissionTests {
         func operations(_ admission: OperationAdmission) -> Set<VMOperation> {
             Set(VMOperation.allCases.filter { $0.admission(during: .checkpointing) == admission })
         }
-        #expect(operations(.run).filter { $0.access >= .process } == [.start, .buildStandby])
+        #expect(Set(operations(.run).filter { $0.access >= .process }) == [.start, .buildStandby])
         #expect(operations(.refuse) == [.replicate, .moveToSite, .replaceQEMU, .moveDisks, .convertDisks])
         #expect(operations(.run).isSuperset(of: [.control, .editMetadata]))
         #expect(operations(.cancel) == [.powerOff, .failover])
