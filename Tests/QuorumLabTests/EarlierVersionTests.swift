@@ -9,7 +9,7 @@ import Testing
 @testable import ClusterTesting
 
 /// Goal: what an earlier version stored opens whole, on the disks of the nodes and on the shared ones.
-@Suite("A cluster of an earlier version")
+@Suite("A cluster of an earlier version", .serialized)
 struct EarlierVersionTests {
     /// Addresses and paths of the lab that it was made in.
     private static let prefix = "keep"
@@ -43,6 +43,35 @@ struct EarlierVersionTests {
         #expect(try await client.migrations().contains { $0.order.vm == files })
         #expect(try Self.blocks(in: lab.backingFile(lun: 2)) == 2_048)
         _ = try await client.setPolicy(of: files, MachinePolicy(priority: .high))
+    }
+
+    /// `Tests/Released/record.sh` has created the archives with the programs of commit 05346294.
+    @Test(
+        "0.4.0: the VMs, snapshot, saved state and image on a local or Ceph volume are complete", .timeLimit(.minutes(6)),
+        arguments: [LabStorage.local, .ceph])
+    func opensVolume(storage: LabStorage) async throws {
+        let archive = Checkout.url("Tests/Released").path + "/0.4.0-\(storage).tar.zst"
+        let directory = try TemporaryPath.directory("released", in: "/tmp")
+        try await TestLab.run(prefix: Self.prefix, nodes: 1, storage: storage, ceph: CephOptions(isHyperconverged: storage == .ceph)) {
+            lab in
+            try await lab.nodes[0].powerOff()
+            try await checkProgram(["rm", "-rf", "/run/apus-lab/\(Self.prefix)/n1/state", "/var/lib/apus-lab/\(Self.prefix)/backends"])
+            try await checkProgram(["tar", "-C", "/", "-I", "zstd", "-xf", archive])
+            try await lab.nodes[0].powerOn()
+
+            let shell = ShellLab(lab: lab, folder: directory.path)
+            try await requireEventually(within: 180) { (try? await shell.client.machine(VMName(unchecked: "full")))?.state == .running }
+            let machines = try await shell.client.machines().map(\.machine)
+            #expect(machines.map(\.name.rawValue) == ["full", "save", "thin"])
+            #expect(machines.allSatisfy { $0.definition.tags?.map(\.rawValue) == ["kept"] })
+            #expect(try await shell.run("apus vm list").contains(/save +saved/))
+            try await shell.run("apus vm resume save; apus vm stop save --force; apus vm stop full --force; apus vm restore gone")
+            try await shell.run("apus vm snapshot revert thin first --yes")
+            try await shell.run("printf 'name: new\\nmemory: 32 MiB\\ndisks: [{ name: root }]\\n' | apus vm create - --image full")
+            for (vm, text) in ["full": "full", "thin": "thin", "gone": "gone", "save": "save", "new": "full"] {
+                try await shell.run("apus vm backup \(vm) $PWD/\(vm); seq -f '\(text) %010g' 65536 | cmp -n 1M - \(vm)/\(vm)-root.img")
+            }
+        }
     }
 
     /// Its disk lies 17 MiB into the volume, and has a number in every 512 bytes.
