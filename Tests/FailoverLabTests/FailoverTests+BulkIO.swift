@@ -10,7 +10,7 @@ import Testing
 extension FailoverTests {
     @Test("a node loses power during bulk I/O: the fence closes its session instead of waiting for the target", .timeLimit(.minutes(4)))
     func powerCutDuringBulkIO() async throws {
-        try await withBulkIO { busy, victim, survivor in
+        try await withBulkIO(number: 15) { busy, victim, survivor in
             let before = try survivor.logLines(with: "closed an iSCSI session of a failed node")
             try await victim.powerOff()
             try await waitForFailover(of: busy, to: survivor)
@@ -20,7 +20,7 @@ extension FailoverTests {
 
     @Test("the target refuses to close the session: the fence waits, and the leader's guest keeps writing", .timeLimit(.minutes(4)))
     func sessionStaysOpen() async throws {
-        try await withBulkIO { busy, victim, survivor in
+        try await withBulkIO(number: 16) { busy, victim, survivor in
             let (lab, bystander) = (busy.stage.lab, try MachinesTrait.get())
             let access = [
                 "tgtadm", "--lld", "iscsi", "--mode", "target", "--tid", "1", "-Q", "iqn.2025-01.io.apus.lab:\(victim.name)", "--op",
@@ -39,14 +39,18 @@ extension FailoverTests {
     }
 
     /// Runs `body` with a guest whose reads fill the link of one node. The other node holds the witness and runs the suite's VM.
-    private func withBulkIO(_ body: (GuestMachine, _ victim: LabNode, _ survivor: LabNode) async throws -> Void) async throws {
+    ///
+    /// - Parameter number: Must be unique in the suite. The serial log of a deleted VM with the same name would count as this guest's.
+    private func withBulkIO(
+        number: Int, _ body: (GuestMachine, _ victim: LabNode, _ survivor: LabNode) async throws -> Void
+    ) async throws {
         let shared = try MachinesTrait.get()
         let stage = shared.stage
         try await shared.makeWhole()
         let holder = try await stage.holder()
         let (victim, survivor) = (try stage.node(other(holder)), try stage.node(holder))
         try await shared.bring(to: holder)
-        var busy = GuestMachine(stage, number: 5)
+        var busy = GuestMachine(stage, number: number)
         busy.bulkPeriod = 500
         try await busy.create(on: victim.name, bootsFromDisk: false)
         _ = try await busy.client(victim.name).startMachine(busy.name)
