@@ -11,7 +11,7 @@ import ledger
 import steps
 from execution import Result
 from keys import COVERAGE, LEDGER, MANUAL, Keys, contains
-from scheduler import cost_of, run_steps
+from scheduler import SETTLING_SECONDS, cost_of, run_steps
 from steps import Step, UsageError
 
 
@@ -97,7 +97,7 @@ def qualify(root: Path, cache: Path, logs: Path, revision: str, minutes: float, 
         update_manual(root)
 
     print(f"Qualifying {commit}: {len(pending)} of {len(everything)} steps are left. The logs are in {logs}.", flush=True)
-    run_steps(pending, costs, keys, directory, logs, record, deadline)
+    run_steps(pending, costs, keys, directory, logs, record, deadline, settling_seconds=SETTLING_SECONDS)
     print(summary(keys, book.read()) + f" Commit {LEDGER} and {MANUAL}.")
     return all(verdict in ("passed", "skipped") for verdict in verdicts.values())
 

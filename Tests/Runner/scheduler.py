@@ -4,6 +4,7 @@ import os
 import queue
 import threading
 import time
+from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
@@ -19,6 +20,8 @@ LIMIT_SECONDS = 20 * 60
 LAB_LIMIT, LOAD_LIMIT = 0.8, 1.15
 # No step starts while processes wait for a CPU for more than this share of the time, whoever causes that load.
 PRESSURE_LIMIT = 0.7
+# How long a qualification observes a busy host before it adds a step. A lab needs that long to reach its load.
+SETTLING_SECONDS = 20
 
 
 @dataclass(frozen=True)
@@ -59,9 +62,41 @@ def next_step(waiting: list[Step], running: list[Step], costs: dict[str, Cost], 
     return None
 
 
+class PressureGate:
+    """Decides from the measured CPU pressure whether the host can take another step.
+
+    A load that was recorded on a busy host is too low, because the duration includes the time spent waiting for a CPU.
+    """
+
+    def __init__(self, cpus: float, settling_seconds: float) -> None:
+        self.cpus, self.settling_seconds = cpus, settling_seconds
+        self.samples: deque[tuple[float, float]] = deque()
+
+    def observe(self, now: float, pressure_seconds: float) -> None:
+        """Records the host's total of waiting time, at most once a second."""
+        if not self.samples or now - self.samples[-1][0] >= 1:
+            self.samples.append((now, pressure_seconds))
+        while len(self.samples) > 2 and now - self.samples[1][0] >= self.settling_seconds:
+            self.samples.popleft()
+
+    def is_open(self, now: float, start_times: list[float]) -> bool:
+        """Whether a step may start beside the steps that started at these times."""
+        if not start_times:
+            return True
+        if len(start_times) < self.cpus:
+            return self._is_calm(since=-2)
+        return now - max(start_times) >= self.settling_seconds and self._is_calm(since=-2) and self._is_calm(since=0)
+
+    def _is_calm(self, since: int) -> bool:
+        if len(self.samples) < 2:
+            return True
+        (start, before), (end, after) = self.samples[since], self.samples[-1]
+        return (after - before) / (end - start) < PRESSURE_LIMIT
+
+
 def run_steps(
     steps: list[Step], costs: dict[str, Cost], keys: dict[str, str], root: Path, logs: Path, record: Callable[[Step, Result], None],
-    deadline: float = float("inf"), step_limit: int = LIMIT_SECONDS,
+    deadline: float = float("inf"), step_limit: int = LIMIT_SECONDS, settling_seconds: float = 0,
 ) -> None:
     """Runs the steps in this order of priority, and records each attempt. A step that the monotonic `deadline` interrupts has none."""
     waiting, detector, repeated, total = list(steps), host.StallDetector(), set(), len(steps)
@@ -77,15 +112,16 @@ def run_steps(
         except Exception as error:
             finished.put((step, log, limit, error))
 
-    sampled, pressure, is_calm, printed = time.monotonic(), host.pressure_seconds(), True, time.monotonic()
+    gate, printed = PressureGate(cpus, settling_seconds), time.monotonic()
+    started: dict[str, float] = {}
     while True:
         now = time.monotonic()
-        if now - sampled >= 1:
-            is_calm = (host.pressure_seconds() - pressure) / (now - sampled) < PRESSURE_LIMIT
-            sampled, pressure = now, host.pressure_seconds()
-        if (is_calm or not running) and (step := next_step(waiting, running, costs, cpus, deadline - now)):
+        gate.observe(now, host.pressure_seconds())
+        is_open = gate.is_open(now, [started[step.name] for step in running])
+        if is_open and (step := next_step(waiting, running, costs, cpus, deadline - now)):
             waiting.remove(step)
             running.append(step)
+            started[step.name] = now
             threading.Thread(target=work, args=[step], daemon=True).start()
         if not running:
             return

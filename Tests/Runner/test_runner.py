@@ -89,6 +89,22 @@ class ScheduleTests(unittest.TestCase):
         long, short = shell("long"), shell("short")
         self.assertIs(next_step([long, short], [], {"long": Cost(600, 1), "short": Cost(10, 1)}, 2, 100), short)
 
+    def test_a_short_pause_of_a_busy_host_starts_no_further_step(self) -> None:
+        def gate(settling_seconds: float, pressures: list[float]) -> scheduler.PressureGate:
+            result = scheduler.PressureGate(2, settling_seconds)
+            for second in range(len(pressures) + 1):
+                result.observe(second, sum(pressures[:second]))
+            return result
+
+        busy, pause, calm = [0.9] * 60, [0.9] * 59 + [0.1], [0.9] * 40 + [0.1] * 20
+        self.assertTrue(gate(20, busy).is_open(60, []))
+        self.assertFalse(gate(20, busy).is_open(60, [0]))
+        self.assertTrue(gate(20, pause).is_open(60, [0]))
+        self.assertFalse(gate(20, pause).is_open(60, [0, 0]))
+        self.assertTrue(gate(0, pause).is_open(60, [0, 59]))
+        self.assertTrue(gate(20, calm).is_open(60, [0, 40]))
+        self.assertFalse(gate(20, calm).is_open(60, [0, 41]))
+
     def attempts(self, *verdicts: str) -> list[str]:
         """Runs a step that gets these verdicts, and a step that needs it."""
         seen: list[str] = []
