@@ -96,16 +96,20 @@ static void become(const struct cprocess_spawn_request *request, int status) {
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)) fail(status, CPROCESS_STAGE_NO_NEW_PRIVILEGES);
 
     // Ignored signals would stay ignored in the program, and the caller's handlers mean nothing here.
-    for (int number = 1; number < NSIG; number++) {
-        struct sigaction standard = {.sa_handler = SIG_DFL};
-        sigaction(number, &standard, NULL);
-    }
+    // For SIGABRT, sigaction(3) of glibc 2.41 waits for a lock that another thread holds while it runs posix_spawn(3).
+    // The kernel's structure is smaller than that of the C library, and zeros mean SIG_DFL in both.
+    static const struct sigaction standard;
+    for (int number = 1; number < NSIG; number++) syscall(SYS_rt_sigaction, number, &standard, NULL, NSIG / 8);
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     execve(request->path, request->arguments, request->environment);
     fail(status, CPROCESS_STAGE_EXECUTE);
 }
+
+// fork(2) without the locks of the C library. Even _Fork(3) takes one since glibc 2.41. A child that another thread creates
+// at that moment would inherit the lock, and wait for it forever.
+static pid_t fork_without_locks(void) { return (pid_t)syscall(SYS_clone, SIGCHLD, NULL, NULL, NULL, NULL); }
 
 // 1: a report was read; 0: the pipe's other end closed; -1: deadline.
 static int next_report(int status, struct report *report, int milliseconds) {
@@ -132,12 +136,11 @@ int cprocess_spawn_detached(const struct cprocess_spawn_request *request, struct
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    // _Fork(3) is fork without the handlers of pthread_atfork(3), which may wait for locks that no thread will release here.
-    pid_t child = _Fork();
+    pid_t child = fork_without_locks();
     if (child == 0) {
         close(status[0]);
         setsid();
-        pid_t grandchild = _Fork();
+        pid_t grandchild = fork_without_locks();
         if (grandchild < 0) fail(status[1], CPROCESS_STAGE_FORK);
         if (grandchild > 0) _exit(0);
         become(request, status[1]);
