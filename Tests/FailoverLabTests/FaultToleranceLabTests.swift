@@ -52,6 +52,8 @@ struct FaultToleranceLabTests {
         func survives(_ faults: () async throws -> Void) async throws {
             let bootID = try await self.bootID()
             let command = [stage.lab.tools.client, "echo", Self.address, "--interval-ms", "20", "--trace", trace]
+            // The trace of an earlier client would count until this one has truncated it.
+            unlink(trace)
             let client = try stage.lab.client.start(command, seconds: 1_200)
             defer { client.terminate() }
             try await awaitResponses()

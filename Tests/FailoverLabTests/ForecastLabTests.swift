@@ -36,6 +36,15 @@ struct ForecastLabTests {
             case .isolation: .unknown
             }
         }
+
+        /// The final outcome for `pinned`. A failed test write makes a node the last choice a few seconds before it is excluded.
+        var outcome: VMForecast.Outcome {
+            switch self {
+            case .uplink: .restarts
+            case .isolation: .unknown
+            default: .down
+            }
+        }
     }
 
     @Test("What-if predicts the real failover", arguments: TestPart.of(Degradation.allCases))
@@ -52,7 +61,7 @@ struct ForecastLabTests {
 
             try await apply(degradation, to: standby, in: stage)
             let causes = [count == 2 ? degradation.cause : nil, degradation.cause]
-            let forecast = try await forecast(of: victim, in: stage) { $0.map(\.cause) == causes }
+            let forecast = try await forecast(of: victim, in: stage) { $0.map(\.cause) == causes && $0[1].outcome == degradation.outcome }
             if count > 2 { #expect(forecast.machines[0].outcome == .restarts && forecast.machines[0].destination != standby) }
             try await stage.powerOff([victim])
             try await compare(forecast, seenFrom: count == 2 ? standby : stage.nodes[2], in: stage)

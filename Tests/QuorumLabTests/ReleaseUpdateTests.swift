@@ -53,6 +53,11 @@ struct ReleaseUpdateTests {
             mkdir -p /usr/lib/apus
             install -m 755 /run/apus/work /usr/lib/apus/host-update
             install -m 755 /run/apus/systemctl /usr/bin/systemctl
+            # A kernel that the host has installed but does not run would make every update need a reboot.
+            if kernel=$(readlink /vmlinuz || readlink /boot/vmlinuz); then
+              echo "${kernel##*vmlinuz-}" >/run/played/osrelease
+              mount --bind /run/played/osrelease /proc/sys/kernel/osrelease
+            fi
             """
         try await node.check(["sh", "-euc", script])
     }
