@@ -70,7 +70,7 @@ extension LocalMachine {
     /// Waits until the migration has ended, and returns the run state.
     ///
     /// It never sends `migrate_cancel`, which blocks QEMU's migration thread forever if the status has just become `colo`. An initial copy
-    /// fails by itself, because the relay closes its stream.
+    /// fails anyway, because the relay closes its stream.
     private func leaveCheckpoints() async throws -> QMPRunState {
         var (wasCheckpointing, resumes) = (false, false)
         let timeout = APIError(.timeout, "QEMU did not end its checkpoints within 10 s.")

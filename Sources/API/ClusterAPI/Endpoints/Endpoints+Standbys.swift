@@ -1,5 +1,5 @@
 extension Endpoints {
-    /// The owner of a fault-tolerant VM calls it on the node that the log has assigned. That node removes the standby by itself.
+    /// The owner of a fault-tolerant VM calls it on the node that the log has assigned. No request removes the standby.
     public static let prepareStandby = Endpoint<StandbyOffer, IncomingReady>(
         .post, "/v1/peer/standbys", "Start the standby of a fault-tolerant VM", for: .peers, deadline: .seconds(60))
     /// The owner calls it after it has dropped a standby for an operation.

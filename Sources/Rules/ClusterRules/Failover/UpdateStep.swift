@@ -70,7 +70,7 @@ public enum UpdateStep: Hashable, Sendable {
 extension ClusterNode {
     /// Why a cluster with only this node cannot install an update that needs a drain.
     public var singleNodeUpdateRefusal: String {
-        "\(name) is the only node, so its VMs cannot be migrated, and the update changes more than QEMU. Update the host with apt. "
-            + "Then reboot it, or replace QEMU with: apus vm replace-qemu --outdated"
+        "\(name) is the only node, so its VMs cannot be migrated, and the update changes more than QEMU or needs a reboot. "
+            + "Update the host with apt. Then reboot it, or replace QEMU with: apus vm replace-qemu --outdated"
     }
 }
