@@ -20,6 +20,8 @@ MISSED_DEADLINE = re.compile(
     r"|Expectation failed: try await eventually\(")
 # A stall explains a missed deadline only within the longest wait of a test.
 LONGEST_WAIT_SECONDS = 150
+# How long an interrupted build may take to save its progress.
+GRACE_SECONDS = 60
 
 
 @dataclass
@@ -86,11 +88,12 @@ def execute(step: Step, root: Path, log: Path, limit: int, detector: host.StallD
     options = ["--event-stream-version", "0", "--event-stream-output-path", str(stream)] if step.tests else []
     environment = {**os.environ, "APUS_CHECKOUT": str(root), "APUS_LAB": str(root / "Lab"), "STEP_KEY": key}
     with log.open("w") as output:
-        def run(command: list[str], seconds: int) -> tuple[int, float]:
+        def run(command: list[str], seconds: int, grace: int = 0) -> tuple[int, float]:
+            supervisor = [sys.executable, "-S", str(Path(__file__).with_name("supervise.py")), str(seconds), str(grace)]
             # Linux shares the CPUs between sessions, and each QEMU has its own. In one session, all steps together would get one share.
             process = subprocess.Popen(
-                [sys.executable, "-S", str(Path(__file__).with_name("supervise.py")), str(seconds), *command], cwd=root, env=environment,
-                stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
+                supervisor + command, cwd=root, env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                start_new_session=True)
             _, status, usage = os.wait4(process.pid, 0)
             process.returncode = os.waitstatus_to_exitcode(status)
             return process.returncode, usage.ru_utime + usage.ru_stime
@@ -101,7 +104,7 @@ def execute(step: Step, root: Path, log: Path, limit: int, detector: host.StallD
         # A killed run cannot clean up, so the next one does it first.
         cleanup_code = clean_up()
         began, steal, pressure, stall_count = time.monotonic(), host.steal_seconds(), host.pressure_seconds(), len(detector.stalls)
-        code, cpu = run(step.command + options, limit)
+        code, cpu = run(step.command + options, limit, GRACE_SECONDS if step.resumable else 0)
         seconds = time.monotonic() - began
         cleanup_code = clean_up() or cleanup_code
 

@@ -13,8 +13,8 @@ import host
 from execution import Result, execute
 from steps import Step
 
-# The time limit of a step.
-LIMIT_SECONDS = 20 * 60
+# The time limit of a step, and that of a build, which loses the modules in progress at each interruption.
+LIMIT_SECONDS, BUILD_LIMIT_SECONDS = 20 * 60, 60 * 60
 # The expected load of the running labs, and of all running steps, as a share of the CPUs. Steps without a lab fill the gaps between the
 # bursts of the labs. They cannot starve a lab, because the kernel gives such a step one share of the CPUs, and a lab one for each daemon.
 LAB_LIMIT, LOAD_LIMIT = 0.8, 1.15
@@ -106,7 +106,7 @@ def run_steps(
 
     def work(step: Step) -> None:
         log = logs / f"{step.name.replace('/', '_')}{'.again' if step.name in repeated else ''}.log"
-        limit = max(1, int(min(step_limit, deadline - time.monotonic())))
+        limit = max(1, int(min(BUILD_LIMIT_SECONDS if step.resumable else step_limit, deadline - time.monotonic())))
         try:
             finished.put((step, log, limit, execute(step, root, log, limit, detector, keys.get(step.name, ""))))
         except Exception as error:

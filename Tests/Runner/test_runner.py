@@ -151,13 +151,19 @@ class DirectoryTests(unittest.TestCase):
     def test_a_step_ends_at_its_limit(self) -> None:
         self.assertEqual(self.execute(shell("a", "sleep 600"), limit=1).verdict, "unfinished")
 
+    def test_an_interrupted_build_can_save_its_progress(self) -> None:
+        build = "ln -s /bin/sleep swift-frontend; ./swift-frontend 600 || { sleep 0.3; touch saved; }"
+        self.assertEqual(self.execute(shell("a", build, resumable=True), limit=2).verdict, "unfinished")
+        self.assertTrue((self.root / "saved").exists())
+
     def test_cpu_time_includes_daemons(self) -> None:
         spin = "import time\nwhile time.process_time() < 0.5: pass\nopen('done', 'w')\ntime.sleep(600)"
         result = self.execute(shell("a", f'setsid --fork {sys.executable} -c "{spin}"; until [ -e done ]; do sleep 0.1; done'))
         self.assertGreaterEqual(result.cpu, 0.5)
 
     def test_a_killed_runner_leaves_no_process(self) -> None:
-        supervisor = [sys.executable, str(Path(__file__).with_name("supervise.py")), "60", "sh", "-c", self.DAEMON + "; echo; sleep 600"]
+        supervisor = [sys.executable, str(Path(__file__).with_name("supervise.py")), "60", "0"]
+        supervisor += ["sh", "-c", self.DAEMON + "; echo; sleep 600"]
         with subprocess.Popen(["sh", "-c", '"$@" & wait', "sh", *supervisor], cwd=self.root, stdout=subprocess.PIPE) as runner:
             assert runner.stdout
             runner.stdout.readline()
