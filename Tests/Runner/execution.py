@@ -86,7 +86,7 @@ def execute(step: Step, root: Path, log: Path, limit: int, detector: host.StallD
     """Runs a step for at most `limit` seconds. Its verdict is unfinished if it needs longer."""
     stream = log.with_name(log.name + ".events")
     options = ["--event-stream-version", "0", "--event-stream-output-path", str(stream)] if step.tests else []
-    environment = {**os.environ, "APUS_CHECKOUT": str(root), "APUS_LAB": str(root / "Lab"), "STEP_KEY": key}
+    environment = {**os.environ, "APUS_CHECKOUT": str(root), "APUS_LAB": str(root / "Lab")}
     with log.open("w") as output:
         def run(command: list[str], seconds: int, grace: int = 0) -> tuple[int, float]:
             supervisor = [sys.executable, "-S", str(Path(__file__).with_name("supervise.py")), str(seconds), str(grace)]
