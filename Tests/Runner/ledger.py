@@ -13,6 +13,7 @@ STATES = ["proven", "stale", "failed", "flaky", "inconclusive", "not run"]
 GROUPS = {
     "check": "Static checks, and unit tests of the web console and the tools",
     "all": "Swift tests with all cases: rules, simulations and labs",
+    "powershell": "The PowerShell module",
     "storm": "Fault, operation and site storms of 15 minutes each",
     "build": "Builds of the Debian packages",
     "hosts": "Packages on emulated hosts, and the apt repository",

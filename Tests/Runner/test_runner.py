@@ -19,7 +19,7 @@ import scheduler
 import steps
 from execution import Result, execute, judge
 from host import StallDetector
-from keys import Keys
+from keys import LEDGER, Keys
 from scheduler import Cost, next_step
 from steps import Step, Target
 
@@ -213,6 +213,10 @@ class DirectoryTests(unittest.TestCase):
             book.add("a", Result(verdict, key=key))
             self.assertEqual(ledger.state(book.read()["a"], key), expected, (verdict, key))
         self.assertEqual(ledger.state(book.read()["a"], "3"), "stale")
+
+    def test_the_manual_has_a_row_for_each_step(self) -> None:
+        names = ledger.Ledger(Path(__file__).parents[2] / LEDGER).read()
+        self.assertEqual({name.split("/")[0] for name in names}, set(ledger.GROUPS))
 
     def test_each_test_belongs_to_one_step(self) -> None:
         targets = {
