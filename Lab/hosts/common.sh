@@ -7,8 +7,9 @@ nodes=(n1 n2)
 slowdown=$(cat "${share%/*}/slowdown" 2>/dev/null || echo "${APUS_HOSTS_SLOWDOWN:-1}")
 step() { echo "== $*, after $SECONDS s"; }
 die() {
-  echo "Lab/hosts/${0##*/}: $*" >&2
   for host in "${nodes[@]}"; do deadline=20 "$hosts" run "$host" "journalctl --no-pager -u apusd | tail -n 20" 2>&1 | sed "s/^/$host: /" >&2 || :; done
+  # The test runner shows only the end of the output.
+  echo "Lab/hosts/${0##*/}: $*" >&2
   exit 1
 }
 run() { "$hosts" run "$@"; }

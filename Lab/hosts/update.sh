@@ -45,7 +45,8 @@ expect_replicating
 
 step "running the rolling update"
 mkdir -p "$share/update"
-cp "${new[@]}" "$share/update/"
+# The hosts have no apt source, so the directory also gets the new dependencies, as Docs/upgrading.md requires. n3 has just installed them.
+cp "$share"/n3/*.deb "$share/update/"
 on n1 1800 "apus cluster update --packages /srv/share/update" || die "the rolling update failed"
 at n1 events | grep 'All hosts are up to date' || die "the command reported success before the update had ended"
 for host in n1 n2; do is_updated $host || die "$host does not run $version"; done
