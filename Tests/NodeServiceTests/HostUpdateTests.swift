@@ -11,8 +11,8 @@ struct HostUpdateTests {
     private static let script = Checkout.url("Packaging/host-update").path
 
     /// - Parameter apt: A shell script; `$FOLDER` is there for its notes.
-    /// - Returns: What the node service reads in the end, and the calls of `apt-get`.
-    private func run(_ action: String, apt: String) throws -> (phase: String, calls: String) {
+    /// - Returns: What the node service reads in the end, the calls of `apt-get`, and the log.
+    private func run(_ action: String, apt: String) throws -> (phase: String, calls: String, log: String) {
         let folder = TemporaryPath("test")
         try FileManager.default.createDirectory(atPath: folder.path + "/bin", withIntermediateDirectories: true)
         for (name, text) in [("apt-get", "echo \"$*\" >>$FOLDER/calls\n" + apt), ("sleep", "exit 0"), ("dpkg", "exit 0")] {
@@ -24,7 +24,8 @@ struct HostUpdateTests {
         #expect(!FileManager.default.fileExists(atPath: folder.path + "/order"), "it would be carried out again at the next boot")
         return (
             try String(contentsOfFile: folder.path + "/phase", encoding: .utf8),
-            try String(contentsOfFile: folder.path + "/calls", encoding: .utf8)
+            try String(contentsOfFile: folder.path + "/calls", encoding: .utf8),
+            try String(contentsOfFile: folder.path + "/log", encoding: .utf8)
         )
     }
 
@@ -40,6 +41,20 @@ struct HostUpdateTests {
         #expect(try run("look", apt: busy).phase == "7 due\n")
         let broken = try run("look", apt: "echo 'E: The repository is not signed.' >&2; exit 100")
         #expect(broken.phase == "7 failed\n" && broken.calls.split(separator: "\n").count == 1)
+    }
+
+    @Test("A failed check names the unmet dependencies")
+    func unmetDependencies() throws {
+        let apt = """
+            case "$*" in *update*) exit 0 ;; esac
+            echo " apus-node : Depends: cryptsetup-bin but it is not installable"
+            echo "             Depends: e2fsprogs but it is not installable"
+            echo "             Recommends: curl but it is not installable"
+            exit 100
+            """
+        let result = try run("look", apt: apt)
+        #expect(result.phase == "7 failed\n")
+        #expect(result.log.contains("\nE: Unmet dependencies: cryptsetup-bin e2fsprogs. "))
     }
 
     @Test("A mirror that does not respond fails the check")
