@@ -43,6 +43,11 @@ def cost_of(step: Step, last: Result | None) -> Cost:
     return Cost(step.minutes * 60, step.minutes * 60) if step.minutes else Cost(300, 150)
 
 
+def limit_of(step: Step, default: int) -> int:
+    """Returns the time limit of a step in seconds. A slow host needs up to twice the expected duration."""
+    return BUILD_LIMIT_SECONDS if step.resumable else max(default, int(2 * 60 * (step.minutes or 0)))
+
+
 def fit(steps: list[Step], costs: dict[str, Cost], cpus: float) -> bool:
     """Whether these steps may run at the same time."""
     return (
@@ -104,9 +109,8 @@ def run_steps(
     finished: queue.Queue[tuple[Step, Path, int, Result | Exception]] = queue.Queue()
     cpus = float(os.environ.get("JOBS") or len(os.sched_getaffinity(0)))
 
-    def work(step: Step) -> None:
+    def work(step: Step, limit: int) -> None:
         log = logs / f"{step.name.replace('/', '_')}{'.again' if step.name in repeated else ''}.log"
-        limit = max(1, int(min(BUILD_LIMIT_SECONDS if step.resumable else step_limit, deadline - time.monotonic())))
         try:
             finished.put((step, log, limit, execute(step, root, log, limit, detector, keys.get(step.name, ""))))
         except Exception as error:
@@ -122,7 +126,8 @@ def run_steps(
             waiting.remove(step)
             running.append(step)
             started[step.name] = now
-            threading.Thread(target=work, args=[step], daemon=True).start()
+            limit = max(1, int(min(limit_of(step, step_limit), deadline - now)))
+            threading.Thread(target=work, args=[step, limit], daemon=True).start()
         if not running:
             return
         if now - printed > 120:
@@ -135,7 +140,7 @@ def run_steps(
         if isinstance(result, Exception):
             raise result
         running.remove(step)
-        if result.verdict == "unfinished" and not step.resumable and limit == step_limit:
+        if result.verdict == "unfinished" and not step.resumable and limit == limit_of(step, step_limit):
             result.verdict, result.failed = "failed", 1
         if result.verdict == "unfinished" and step.resumable or result.verdict == "inconclusive" and step.name not in repeated:
             repeated.add(step.name)

@@ -120,6 +120,10 @@ class ScheduleTests(unittest.TestCase):
         self.assertEqual(self.attempts("inconclusive", "inconclusive"), ["a inconclusive", "a inconclusive"])
         self.assertEqual(self.attempts("inconclusive", "passed", "passed"), ["a inconclusive", "a passed", "b passed"])
 
+    def test_the_time_limit_follows_the_expected_duration(self) -> None:
+        cases = [shell("a"), shell("a", minutes=3), shell("a", minutes=18), shell("a", resumable=True)]
+        self.assertEqual([scheduler.limit_of(step, 1200) for step in cases], [1200, 1200, 2160, 3600])
+
     def test_the_budget_needs_current_records(self) -> None:
         lab = shell("lab", tests=[TEST], has_lab=True)
         self.assertEqual(budget.violations([lab], {"lab": (1, Cost(1, budget.BUDGET))}), [])
