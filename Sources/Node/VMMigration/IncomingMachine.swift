@@ -323,7 +323,7 @@ package actor IncomingMachine {
     /// the source takes the guest for stopped, and keeps late frames, until it has its answer. The guest's own frames tell the same.
     private func announce() {
         announcement = Task { [local, logger] in
-            do { try await local.monitor.execute(.announceSelf()) } catch {
+            do { try await local.announce() } catch {
                 if Task.isCancelled { return }
                 logger.warning("QEMU did not announce the guest", metadata: ["vm": "\(local.machine.name)", "error": "\(error)"])
             }
@@ -346,6 +346,8 @@ package actor IncomingMachine {
         try await plugAdapters { _ in true }
         let events = await local.monitor.events()
         inject(next: Self.atOnce)
+        // QEMU's untagged announcement follows the resume at once, and must not precede the tagged ones. The limit bounds the pause.
+        await local.announceTrunks(vlanLimit: 256)
         try await local.run()
         return try await resumeTime(in: events)
     }

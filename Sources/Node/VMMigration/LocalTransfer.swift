@@ -166,7 +166,7 @@ package actor LocalTransfer {
     package func finish(in successor: LocalMachine) async -> Duration? {
         await flows?.noteGuestResumed()
         async let drained: Void = taps.drain(cut: stoppedAt)
-        do { try await successor.monitor.execute(.announceSelf()) } catch { warn("QEMU did not announce the guest", error) }
+        do { try await successor.announce() } catch { warn("QEMU did not announce the guest", error) }
         await tpm.finish()
         do {
             for disk in trackedDisks {

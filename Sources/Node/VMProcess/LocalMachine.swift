@@ -20,7 +20,7 @@ package actor LocalMachine {
     package nonisolated let process: MachineProcess
     package nonisolated let monitor: QMPClient
     package nonisolated let channels: OpenChannels
-    private let logger: Logger
+    let logger: Logger
     package internal(set) var guest: ObservedGuest
     private var needs: Set<Need>
     /// It was killed and its process is still there: it waits in the kernel, and may write until it is gone.

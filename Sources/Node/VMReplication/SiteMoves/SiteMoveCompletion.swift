@@ -152,7 +152,7 @@ struct SiteMoveCompletion: SitePart {
         // From here on it is an ordinary paused guest, which reconciliation resumes if this service fails.
         try vm.update { ($0.siteMove, $0.shouldRun) = (nil, true) }
         try await GuestControl.continueGuest(vm, local)
-        do { try await local.monitor.execute(.announceSelf()) } catch { vm.log("failed to announce a VM on its networks", error) }
+        do { try await local.announce() } catch { vm.log("failed to announce a VM on its networks", error) }
     }
 
     private func trackChanges(_ vm: isolated some VMHandle, _ move: StoredSiteMove) async {

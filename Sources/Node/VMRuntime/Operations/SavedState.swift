@@ -51,7 +51,7 @@ enum SavedState {
         try await vm.commit(.restore(checksum: image.checksum), basedOn: entry, isRequested: isRequested)
         await vm.tools.departures.pausePoint.wait(at: "state-restored")
         try await GuestControl.continueGuest(vm, local)
-        do { try await local.monitor.execute(.announceSelf()) } catch { vm.log("failed to announce a VM on its networks", error) }
+        do { try await local.announce() } catch { vm.log("failed to announce a VM on its networks", error) }
         await MemoryImages.freeUnused(vm)
     }
 }

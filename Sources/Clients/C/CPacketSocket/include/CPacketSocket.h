@@ -65,6 +65,10 @@ int cpacket_set_up(int socket, const char *interface);
 // the tap open; -ENODEV if it does not. Needs CAP_SYS_PTRACE and CAP_BPF.
 int cpacket_steer(int process, const char *interface, int to_first_queue);
 
+// Duplicates a descriptor that `process` has for the tap `interface`; -ENODEV if it has none. What is written to it enters the host as
+// a frame of the guest, and must begin with `header_length` bytes of virtio header. Needs CAP_SYS_PTRACE.
+int cpacket_open_as_guest(int process, const char *interface, int *header_length);
+
 // A descriptor that poll(2) finds readable once cpacket_signal was called.
 int cpacket_open_event(void);
 int cpacket_signal(int event);

@@ -1,4 +1,4 @@
-// Queue selection on a multiqueue tap that another process has open.
+// Operations on a tap that another process has open: queue selection, and sending as its guest.
 #define _GNU_SOURCE
 #include "CPacketSocket.h"
 
@@ -67,4 +67,17 @@ int cpacket_steer(int process, const char *interface, int to_first_queue) {
     if (program >= 0) close(program);
     close(tap);
     return result;
+}
+
+int cpacket_open_as_guest(int process, const char *interface, int *header_length) {
+    const int tap = duplicate_tap(process, interface);
+    if (tap < 0) return tap;
+    struct ifreq request = {0};
+    if (ioctl(tap, TUNGETIFF, &request) < 0 || ioctl(tap, TUNGETVNETHDRSZ, header_length) < 0) {
+        const int reason = errno;
+        close(tap);
+        return -reason;
+    }
+    if (!(request.ifr_flags & IFF_VNET_HDR)) *header_length = 0;
+    return tap;
 }

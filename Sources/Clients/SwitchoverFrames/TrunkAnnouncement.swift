@@ -1,0 +1,40 @@
+import CPacketSocket
+import Glibc
+
+/// Announces a guest's MAC address on the VLANs of a trunk adapter (decision 0011).
+///
+/// QEMU announces an address only with untagged frames, but bridges and most switches learn it separately for each VLAN.
+public struct TrunkAnnouncement: Sendable {
+    private let mac: [UInt8]
+    private let vlans: [UInt16]
+
+    /// Describes the announcement of an address with six bytes, untagged and on each of these VLANs.
+    public init(mac: [UInt8], vlans: [UInt16]) { (self.mac, self.vlans) = (mac, vlans) }
+
+    /// Sends the frames into the bridge, as if the guest had sent them.
+    ///
+    /// - Parameters:
+    ///   - interface: The name of the tap.
+    ///   - processID: A process that has the tap open, normally QEMU.
+    public func send(from interface: String, openIn processID: Int32) throws(FrameError) {
+        var headerLength: Int32 = 0
+        let tap = cpacket_open_as_guest(processID, interface, &headerLength)
+        guard tap >= 0 else { throw .cannotPrepare(interface: interface, step: "announce the guest on", reason: reason(tap)) }
+        defer { close(tap) }
+        let header = [UInt8](repeating: 0, count: Int(headerLength))
+        for (index, vlan) in ([nil] + vlans).enumerated() {
+            let bytes = header + frame(on: vlan)
+            if write(tap, bytes, bytes.count) < 0 { throw .cannotWrite(interface: interface, written: index, reason: reason(-errno)) }
+        }
+    }
+
+    /// The RARP request that QEMU sends (RFC 903), padded to the minimum length of a frame.
+    private func frame(on vlan: UInt16?) -> [UInt8] {
+        let tag: [UInt8] = vlan.map { [0x81, 0, UInt8($0 >> 8), UInt8($0 & 0xff)] } ?? []
+        let addresses = mac + [0, 0, 0, 0]
+        let parts: [[UInt8]] = [
+            ARPPacket.broadcast, mac, tag, [0x80, 0x35, 0, 1, 8, 0, 6, 4, 0, 3], addresses, addresses, Array(repeating: 0, count: 18),
+        ]
+        return Array(parts.joined())
+    }
+}
