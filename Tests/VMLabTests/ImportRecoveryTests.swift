@@ -8,7 +8,7 @@ import Testing
 @testable import ClusterTesting
 
 /// Interrupts warm imports from a real libvirt. The source VM has no guest, so it ignores a shutdown request.
-@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection))
+@Suite(.serialized, .enabled(if: geteuid() == 0, "The lab needs root."), .tags(.failureDetection, .stepPerTest))
 struct ImportRecoveryTests {
     @Test("an import survives a service crash and a failed cutover, and can be rolled back", .timeLimit(.minutes(10)))
     func resume() async throws {
