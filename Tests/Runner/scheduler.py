@@ -40,7 +40,8 @@ def cost_of(step: Step, last: Result | None) -> Cost:
     """Estimates a cost from the last result. The duration of a failed attempt says nothing about a complete one."""
     if last and last.verdict == "passed" and not step.resumable:
         return Cost(last.seconds, last.cpu)
-    return Cost(step.minutes * 60, step.minutes * 60) if step.minutes else Cost(300, 150)
+    # At most two steps of unknown cost share two CPUs. A lab that first downloads a system shows no pressure until it is too late.
+    return Cost(step.minutes * 60, step.minutes * 60) if step.minutes else Cost(300, 240)
 
 
 def limit_of(step: Step, default: int) -> int:

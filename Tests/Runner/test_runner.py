@@ -89,6 +89,12 @@ class ScheduleTests(unittest.TestCase):
         long, short = shell("long"), shell("short")
         self.assertIs(next_step([long, short], [], {"long": Cost(600, 1), "short": Cost(10, 1)}, 2, 100), short)
 
+    def test_two_cpus_take_two_steps_of_unknown_cost(self) -> None:
+        unknown = [shell(name) for name in "abc"]
+        costs = {step.name: scheduler.cost_of(step, None) for step in unknown}
+        self.assertIs(next_step(unknown[1:], unknown[:1], costs, 2, 1000), unknown[1])
+        self.assertIsNone(next_step(unknown[2:], unknown[:2], costs, 2, 1000))
+
     def test_a_short_pause_of_a_busy_host_starts_no_further_step(self) -> None:
         def gate(settling_seconds: float, pressures: list[float]) -> scheduler.PressureGate:
             result = scheduler.PressureGate(2, settling_seconds)
