@@ -104,13 +104,14 @@ struct StormOperation {
         Self("convert-disks", isLong: true, when: \.vm.isStopped) { call in
             let isThin = !call.vm.isThin
             try await call.apus("vm convert-disks \(call.vm) \(isThin ? "thin" : "thick")") {
-                ($0.machine.definition.disks[0].isThin == true) == isThin
+                ($0.machine.definition.disks[name: "root"]?.isThin == true) == isThin
             }
         },
         Self("grow-disk") { call in
-            let size = call.vm.definedDisks[1].byteCount + (1 << 20)
+            guard let disk = call.vm.definedDisks[name: "data"] else { throw Unexpected("\(call.vm) has no data disk.") }
+            let size = disk.byteCount + (1 << 20)
             try await call.apus("vm set \(call.vm) disk.data=\(size >> 20)MiB") {
-                ($0.planned ?? $0.machine.definition).disks[1].byteCount == size
+                ($0.planned ?? $0.machine.definition).disks[name: "data"]?.byteCount == size
             }
         },
         Self("add-disk", when: \.vm.canAddDisk) { call in
@@ -127,7 +128,7 @@ struct StormOperation {
         Self("set-limit") { call in
             let limit = call.pick(Array(1_000..<2_000))
             try await call.apus("vm set \(call.vm) iops.root=\(limit)") {
-                ($0.planned ?? $0.machine.definition).disks[0].iopsLimit == limit
+                ($0.planned ?? $0.machine.definition).disks[name: "root"]?.iopsLimit == limit
             }
         },
         Self("delete", when: \.vm.canBeDeleted) { call in
@@ -259,4 +260,9 @@ extension OperationStorm {
     fileprivate var hasBackups: Bool { !backups.isEmpty }
     fileprivate var isCreatingVM: Bool { vms.contains { $0.status == nil } }
     fileprivate var hasMigration: Bool { calls["migrate"] != nil || calls["drain-node"] != nil }
+}
+
+extension [VMDisk] {
+    /// An import sorts the disks, so their positions differ between VMs.
+    fileprivate subscript(name name: String) -> VMDisk? { first { $0.name == name } }
 }
