@@ -104,7 +104,7 @@ struct StormOperation {
         Self("convert-disks", isLong: true, when: \.vm.isStopped) { call in
             let isThin = !call.vm.isThin
             try await call.apus("vm convert-disks \(call.vm) \(isThin ? "thin" : "thick")") {
-                ($0.machine.definition.disks[name: "root"]?.isThin == true) == isThin
+                $0.machine.definition.disks[name: "root"].map { $0.isThin == true } == isThin
             }
         },
         Self("grow-disk") { call in
