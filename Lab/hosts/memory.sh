@@ -12,9 +12,13 @@ has() { [ "$(vm_field "$1" "$2")" = "$3" ]; }
 is_shrunk() { has greedy balloon working && [ "$(vm_field greedy assignedMiB)" -lt 600 ]; }
 scope_of() { echo "/sys/fs/cgroup/apusvm.slice/apus-vm-greedy-$1.scope"; }
 has_ended() { on n1 20 "[ ! -e /proc/$1/exe ]"; }
-# overrun - unloads the balloon driver, and fills more memory than the guest has beside the other VM.
+# overrun PID - unloads the balloon driver, and writes as much data as the throttling limit allows for the whole QEMU process.
 overrun() {
-  in_guest n1 greedy '(sleep 20; rmmod virtio_balloon; mkdir /t; mount -t tmpfs -o size=1g t /t; dd if=/dev/zero of=/t/x bs=1M count=600) >/dev/null 2>&1 &'
+  local high
+  high=$(on n1 60 "cat $(scope_of "$1")/memory.high")
+  [[ $high =~ ^[0-9]+$ ]] || die "memory.high is $high"
+  in_guest n1 greedy "(sleep 20; rmmod virtio_balloon; mkdir /t; mount -t tmpfs -o size=1g t /t; \
+dd if=/dev/zero of=/t/x bs=1M count=$((high >> 20))) >/dev/null 2>&1 &"
 }
 # check_host - checks that the other VM still has its process, and that the host never ran out of memory.
 check_host() {
@@ -55,7 +59,7 @@ check_host
 step "without apusd, the kernel throttles the guest that ignores its balloon"
 pid=$(vm_field greedy processID)
 on n1 120 "systemctl stop apusd" || die "cannot stop apusd"
-overrun
+overrun "$pid"
 eventually 300 "the kernel throttles the guest" on n1 20 "grep -E '^high [0-9]{4}' $(scope_of "$pid")/memory.events"
 check_host
 
