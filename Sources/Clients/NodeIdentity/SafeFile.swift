@@ -1,3 +1,5 @@
+// The compiler assigns the members of `stat` to CoreFoundation, which ClusterModel loads first.
+import CoreFoundation
 import DurableFiles
 import Glibc
 

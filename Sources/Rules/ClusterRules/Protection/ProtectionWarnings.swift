@@ -1,5 +1,5 @@
 import ClusterModel
-public import Foundation
+import Foundation
 
 /// Previews of the protection that a command would end.
 extension ClusterState {

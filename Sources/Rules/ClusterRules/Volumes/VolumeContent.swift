@@ -55,7 +55,7 @@ extension ClusterState {
         let outside = Extent(disk: disk.id, disk.byteCount..<UInt64.max)
         let pending = (pendingDiscards ?? []).filter { $0.disk == disk.id }.excluding(disk.extents.map(\.extent) + [outside])
         disk.pendingDiscardByteCount = pending.isEmpty ? nil : pending.reduce(0) { $0 + $1.byteCount }
-        disk.extentLimit = extentLimit
+        disk.extentLimit = VolumeLimits.extentCount
         disk.requiresEncryption = disks[disk.id]?.requiresEncryption
         if disk.owner?.isCluster(identity?.id, isListed: disks[disk.id] != nil) == false { disk.isForeign = true }
         let listed = disk.isForeign == true ? nil : disks[disk.id]
