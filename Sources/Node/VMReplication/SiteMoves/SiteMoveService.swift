@@ -7,6 +7,7 @@ import Foundation
 import MigrationRules
 import NodeClient
 import NodeContext
+import QEMU
 import SiteLink
 import VMDefinitions
 import VMProcess

@@ -96,7 +96,7 @@ final class DynamicMemory: VMFeature {
         if guest != nil, vm.isForgotten { vm.tools.memoryManager.remove(vm.stored.machine.definition.id) }
     }
 
-    func describe(_ vm: isolated some FeatureHandle, in status: inout VMStatus) { status.dynamicMemory = self.status(of: vm) }
+    func describe(_ vm: isolated some FeatureHandle, in status: inout VMStatus) async { status.dynamicMemory = self.status(of: vm) }
 
     // MARK: Sizes
 

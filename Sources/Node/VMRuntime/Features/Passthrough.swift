@@ -46,7 +46,7 @@ struct Passthrough: VMFeature {
         vm.local?.machine.definition.hasHostDevices == true ? .passthrough : nil
     }
 
-    func describe(_ vm: isolated some FeatureHandle, in status: inout VMStatus) {
+    func describe(_ vm: isolated some FeatureHandle, in status: inout VMStatus) async {
         status.devices = vm.tools.devices.assignments.status(of: vm.stored.machine.definition.id)
     }
 

@@ -31,6 +31,8 @@ protocol VMFeature {
     /// The condition that the admission rule must consider; nil if there is none.
     func activity(of vm: isolated some FeatureHandle) -> VMActivity?
     /// Adds the state of the feature to the status of the VM.
+    ///
+    /// Implementations must be `async` too: Swift 6.3 crashes on a synchronous one.
     func describe(_ vm: isolated some FeatureHandle, in status: inout VMStatus) async
 }
 
