@@ -31,7 +31,7 @@ interface ApplyReport {
   losses?: ProtectionLoss[]  // The protections that the steps lower without a setting in the files. Applying them requires the header Apus-Accept-Loss.
   notices: string[]  // Follow-up work for the user, such as pending restarts.
   remoteVMs?: Record<string, string>  // Site of each VM that was skipped because another site owns it, by VM name.
-  steps: ({ action: 'create' | 'update' | 'start' | 'stop' | 'restart' | 'delete', after?: string, before?: string, changes: string[], error?: string, kind: 'vm' | 'network' | 'backup-plan' | 'rule-set' | 'device-mapping', name: string, outcome: 'planned' | 'done' | 'failed' | 'skipped', source?: string, summary: string })[]  // The steps in the order of execution. Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step fails.
+  steps: ({ action: 'create' | 'update' | 'start' | 'stop' | 'restart' | 'delete', after?: string, before?: string, changes: string[], error?: string, kind: 'vm' | 'network' | 'rule-set' | 'device-mapping' | 'backup-plan', name: string, outcome: 'planned' | 'done' | 'failed' | 'skipped', source?: string, summary: string })[]  // The steps in the order of execution. Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step fails.
 }
 
 interface AuditReport {
@@ -149,7 +149,7 @@ interface ClusterEvent {
   fields?: Record<string, string>  // Values that the message refers to, such as node, vm and reason.
   id: number  // Sequence number, starting at 1.
   kind: 'cluster-created' | 'cluster-destroyed' | 'node-added' | 'node-evicted' | 'node-up' | 'node-stopped' | 'node-lost' | 'node-isolated' | 'node-fence-requested' | 'node-fenced' | 'node-confirmed-off' | 'fencing-changed' | 'node-paused' | 'node-draining' | 'node-resumed' | 'node-quarantined' | 'networks-changed' | 'memory-changed' | 'disk-added' | 'disk-removed' | 'disk-changed' | 'quorum-changed' | 'votes-changed' | 'quorum-forced' | 'witness-set' | 'witness-lost' | 'witness-returned' | 'witness-maintenance' | 'machine-added' | 'machine-changed' | 'machine-removed' | 'machine-started' | 'machine-stopped' | 'machine-moved' | 'machine-reconciled' | 'image-added' | 'image-removed' | 'certificate-issued' | 'user-changed' | 'notifications-changed' | 'receiver-lost' | 'receiver-returned' | 'operation-began' | 'operation-ended' | 'noted'
-  machine?: string  // VM that the event is about. This field and user require configuration level 3.
+  machine?: string  // VM that the event is about.
   node?: number  // Node that the event is about, or that reported it.
   sentence: string  // The message.
   severity: ClusterEventSeverity
@@ -181,32 +181,31 @@ interface ClusterStatusReport {
   balancingRevision?: string  // The revision of the settings of automatic balancing.
   cluster: string
   configuration: string  // Why the configuration can or cannot be changed.
-  configurationLevel?: number  // The configuration level, which determines the available features. Absent from a version below level 21.
+  configurationLevel: number  // The configuration level, which determines the available features.
   deletedRetentionSeconds?: number  // How long deleted VMs and replaced disks are kept, in seconds. Absent from older versions.
-  failoverObstacles?: ({ cause: 'policy' | 'possible-owners' | 'incompatible' | 'capacity', machine: string, reason: string })[]  // The running VMs that would not restart elsewhere if their node failed. Absent while that is not known.
-  heartbeatTimeoutMilliseconds?: number  // The storage heartbeat timeout. Absent until all nodes support the setting.
+  heartbeatTimeoutMilliseconds: number  // The storage heartbeat timeout.
   index: number  // Index of the last configuration log entry that this node knows.
   isDynamic: boolean
-  isIsolated?: boolean  // Whether the responding node has no quorum and keeps its VMs running. Absent from older versions.
+  isIsolated: boolean  // Whether the responding node has no quorum and keeps its VMs running.
   isModelAutomatic: boolean
   isOpen: boolean  // Whether the node's partition has quorum, and so can run VMs and change the configuration.
   isolationLimitSeconds?: number  // How long a node can stay isolated before it is fenced. Absent for no limit.
   leader?: string  // Node that determines the order of configuration changes. Absent without quorum.
-  memoryPercent?: number  // Memory overcommit limit: the percentage of its memory that each host can commit to VMs. Absent from older versions.
+  memoryPercent: number  // Memory overcommit limit: the percentage of its memory that each host can commit to VMs.
   memoryRevision?: string  // The revision of the memory overcommit limit.
   model: QuorumModel
   node: string  // The responding node.
   nodeAdditionProblem?: string  // Why the cluster cannot accept another node. Absent if it can.
   nodes: ClusterMemberLine[]
-  otherWarnings?: string[]  // The warnings that protection does not list as problems or as acknowledged. Absent from an older version.
-  protection?: ProtectionReport  // Whether the VMs would survive the next failure. Absent from an older version.
+  otherWarnings?: string[]  // The warnings that protection does not list as problems or as acknowledged. Absent if they were not assessed.
+  protection?: ProtectionReport  // Whether the VMs would survive the next failure. Absent if it was not assessed.
   quorumRevision?: string  // The revision of the quorum settings.
   secondsUntilStop: number  // How long VMs stay paused without quorum before they are stopped, unless stopsPausedVMs is false.
   shortages?: { count: number, machines: string[], node: string, reason?: string }[]  // VMs that could not restart if a node failed. At most a minute old. Absent if unknown, or if any node failure stops the cluster.
-  stopsPausedVMs?: boolean  // Whether secondsUntilStop applies. Absent from an older version, where it does.
-  tokenMilliseconds?: number  // Corosync's token timeout for two nodes. Absent from older versions.
+  stopsPausedVMs: boolean  // Whether secondsUntilStop applies.
+  tokenMilliseconds: number  // Corosync's token timeout for two nodes.
   tolerance: string  // Further failures that the cluster can tolerate.
-  usesMigrationNetwork?: boolean  // Whether the cluster can fall back to the migration network. Absent from older versions.
+  usesMigrationNetwork: boolean  // Whether the cluster can fall back to the migration network.
   votesNeeded: number
   votesPresent: number
   votesTotal: number
@@ -563,7 +562,7 @@ interface MachineLoad {
   cpu: number  // Utilization of the vCPUs, from 0 to 1.
   memoryUsedBytes?: number  // Memory that the guest reports as used, or else the host memory of the VM, up to its size. Absent from an older version.
   name: string
-  readBytesPerSecond: number  // Disk read rate. With a fixed list of nodes, this value and writeBytesPerSecond are 0.
+  readBytesPerSecond: number  // Disk read rate.
   receivedBytesPerSecond: number  // Network traffic that the guest receives.
   sentBytesPerSecond: number
   writeBytesPerSecond: number
@@ -572,7 +571,7 @@ interface MachineLoad {
 interface MachinePolicy {
   apart?: string  // Anti-affinity group: VMs with the same value run on different nodes, if there are enough nodes.
   departure?: Departure  // How the VM leaves a node that is drained. Absent for live migration.
-  drainDowntimeMilliseconds?: number  // The longest predicted downtime of a live migration in a drain. Absent for 5000. Requires configuration level 18.
+  drainDowntimeMilliseconds?: number  // The longest predicted downtime of a live migration in a drain. Absent for 5000.
   failback?: { from: number, to: number }  // Hours of the day during which the VM fails back to its preferred owner. Absent for no failback.
   failureLimit?: { count: number, hours: number }  // After this many failovers within this many hours, the VM stays stopped until an administrator acts. Absent for no limit.
   isExcludedFromBalancing?: boolean  // Whether balancing must not migrate the VM.
@@ -581,7 +580,7 @@ interface MachinePolicy {
   priority: Priority  // VMs with a higher priority are placed and started first.
   readiness?: string  // Check that this VM must pass before its dependents start. Absent if it only has to run.
   readinessTimeoutSeconds?: number  // How long its dependents wait for this VM. Absent for 300.
-  savesOnDrain?: boolean  // With the departure `stop`: the VM is saved instead of shut down. Requires configuration level 14.
+  savesOnDrain?: boolean  // With the departure `stop`: the VM is saved instead of shut down.
   startAfter?: string[]  // VMs that must be ready before this VM starts automatically. Absent for none.
   startsByItself: boolean  // Whether the VM restarts on another node when its node fails. Otherwise, it gets a new owner and stays off.
   together?: string  // Affinity group: VMs with the same value run on the same node, if it has enough capacity.
@@ -603,7 +602,7 @@ interface Membership {
   clusterID?: string
   node: string
   note: string  // Explanation of the state, or what to do.
-  state: 'free' | 'fixed' | 'member' | 'stopped' | 'evicted'
+  state: 'free' | 'member' | 'stopped' | 'evicted'
 }
 
 type MigrationKind = 'live' | 'quick'
@@ -951,7 +950,7 @@ interface ReplicationRuleStatus {
 interface ReplicationSettings {
   bytesPerSecond?: number  // Bandwidth limit of the VM. Absent for no limit.
   intervalSeconds: number  // The time between the starts of two cycles.
-  isApplicationConsistent?: boolean  // True if the guest is frozen for one recovery point per hour. Requires configuration level 19.
+  isApplicationConsistent?: boolean  // True if the guest is frozen for one recovery point per hour.
   isTemporary?: boolean  // True if the replica exists only for one migration.
   keepHours: number  // How long hourly recovery points are kept.
 }
@@ -1298,7 +1297,6 @@ interface ValidationStatus {
   reservation?: string  // Limitations of the result, such as skipped or unfinished tests.
   sentence?: string  // One-line summary of the result.
   tests: { finishedSteps: number, id: string, milliseconds: number, remark?: string, state: TestState, steps: number, title: string, verdict?: Verdict }[]  // The selected tests, in the order of the catalog.
-  unavailable: string[]  // Empty if all tests can run. Always empty since version 0.2.0.
   verdict?: Verdict  // Set when the validation has finished.
 }
 
@@ -1307,18 +1305,18 @@ type Verdict = 'not-applicable' | 'pass' | 'warning' | 'cancelled' | 'failure'
 interface VirtualMachine {
   definition: VMDefinition
   detached?: VMDisk[]  // Detached disks, which keep their data.
-  encryption?: { key: string, nonce: string }  // Present if each allocation of the VM is a LUKS container. Requires configuration level 24.
-  erasure?: { extents: { extent: { byteCount: number, byteOffset: number, disk: string }, name: string }[], isDone: boolean }  // Previous disks of an encrypted VM that are being erased. Requires configuration level 24.
+  encryption?: { key: string, nonce: string }  // Present if each allocation of the VM is a LUKS container.
+  erasure?: { extents: { extent: { byteCount: number, byteOffset: number, disk: string }, name: string }[], isDone: boolean }  // Previous disks of an encrypted VM that are being erased.
   extents: Record<string, { byteCount: number, byteOffset: number, disk: string }>  // First extent of each disk, by disk name. Most disks have only one extent.
   firmwareVariables?: { byteCount: number, byteOffset: number, disk: string }  // Extent of the UEFI variables. Only for a UEFI VM.
-  hasJournal?: boolean  // Whether the VM has a journal with recovery points of replication. Requires configuration level 15.
+  hasJournal?: boolean  // Whether the VM has a journal with recovery points of replication.
   isIncomplete?: boolean  // True while the VM is being created or deleted. Otherwise absent.
   moreExtents?: Record<string, { byteCount: number, byteOffset: number, disk: string }[]>  // Additional extents of disks that have grown.
   moves?: Record<string, { encryption?: { key: string, nonce: string }, extents: { byteCount: number, byteOffset: number, disk: string }[], isDone: boolean }>  // Disks that are being moved to another volume, by disk name.
-  needsInitialVariables?: boolean  // True until a change to UEFI has written the initial variables. Requires configuration level 25.
-  origin?: { id: string, repository: string }  // Backup that supplies the data that has not been restored to the disks yet. Requires configuration level 8.
+  needsInitialVariables?: boolean  // True until a change to UEFI has written the initial variables.
+  origin?: { id: string, repository: string }  // Backup that supplies the data that has not been restored to the disks yet.
   ownershipSlot: { disk: string, index: number }  // Location of the ownership record, which names the node that is allowed to run the VM.
-  partialSnapshot?: string  // Snapshot that is being created or deleted and cannot be used. Requires configuration level 6.
+  partialSnapshot?: string  // Snapshot that is being created or deleted and cannot be used.
   pendingRemovals?: ({ kind: 'disk' | 'adapter', name: string })[]  // Devices that the guest was asked to release. They stay in the definition until the guest releases them. Requires configuration level 22.
   reverting?: string  // Snapshot that the disks are being reverted to.
 }
