@@ -1,4 +1,5 @@
 import ClusterModel
+import ClusterRules
 import Testing
 
 @testable import Membership
@@ -19,6 +20,19 @@ struct SupportWindowTests {
         var levels = [Self.nodes[0]: ClusterCoding.version, Self.nodes[1]: ClusterCoding.version]
         levels[Self.nodes[2]] = level
         #expect(SupportWindow.levelRise(ring: Self.nodes, levels: levels) == nil)
+    }
+
+    @Test("The log leaves out an unsupported member, but only if all other members do the same")
+    func logMembers() {
+        let members = Self.nodes.map { GroupMember(node: $0, process: 1) }
+        func kept(_ levels: Int...) -> [GroupMember] {
+            SupportWindow.logMembers(among: members, levels: Dictionary(uniqueKeysWithValues: zip(Self.nodes, levels)))
+        }
+        let (current, unsupported) = (ClusterCoding.version, Self.oldest - 1)
+        #expect(kept(unsupported, current, current) == Array(members.dropFirst()))
+        #expect(kept(current, current, current) == members)
+        #expect(kept(unsupported, current) == members)
+        #expect(kept(unsupported, current, Self.oldest) == members)
     }
 
     @Test("The refusal names the peer and the intermediate release")

@@ -69,6 +69,8 @@ extension ClusterMember {
                 noteNews()
             case .understands(let level):
                 standing.levels[from.node] = Int(clamping: level)
+                announcedLevels[from.node] = Int(clamping: level)
+                leaveOutUnsupportedMembers()
                 publish()
             case .newcomer: newcomers.insert(from.node)
             case .echo(let number): heardEcho(number, from: from)
@@ -97,6 +99,7 @@ extension ClusterMember {
         // Before the log's first message, so that the leader of the next epoch has heard it of all.
         newcomers = []
         if isNewcomer { send(.newcomer) }
+        (logMembers, announcedLevels) = (members, [:])
         feed(.membership(members))
         corosyncVersions.forget(exceptFor: standing.members)
         // One that comes back may be of another version.
@@ -108,8 +111,18 @@ extension ClusterMember {
         publish()
     }
 
+    /// For the log, this is the same as if their node services had left the group.
+    private func leaveOutUnsupportedMembers() {
+        let supported = SupportWindow.logMembers(among: logMembers, levels: announcedLevels)
+        guard supported != logMembers else { return }
+        let nodes = logMembers.filter { !supported.contains($0) }.map { names($0.node) }
+        logger.warning("ignoring nodes that run an unsupported release", metadata: ["nodes": "\(nodes.joined(separator: ", "))"])
+        logMembers = supported
+        feed(.membership(supported))
+    }
+
     private func left() {
-        standing.members = []
+        (standing.members, logMembers) = ([], [])
         corosyncVersions.forget(exceptFor: [])
         feed(.membership([]))
         publish()

@@ -67,6 +67,10 @@ public actor ClusterMember {
 
     /// While this node is in one.
     var group: ProcessGroup?
+    /// The members of the group that the log knows.
+    var logMembers: [ClusterRules.GroupMember] = []
+    /// The levels that were announced since the group last changed. Unlike the standing's levels, they are the same on all members.
+    var announcedLevels: [NodeID: Int] = [:]
     // Each is emptied by one task, in order. What was meant for a witness that is gone goes with it: the log asks again.
     var witnessWork = Inbox<WitnessWork>()
     var wakeVoter = Inbox<Void>(keepsLast: true)

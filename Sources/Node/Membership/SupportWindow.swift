@@ -1,4 +1,5 @@
 import ClusterModel
+import ClusterRules
 
 /// The releases that this one runs beside: itself and the previous release (decision 0139).
 public enum SupportWindow {
@@ -32,5 +33,17 @@ public enum SupportWindow {
     static func levelRise(ring: [NodeID], levels: [NodeID: Int]) -> ClusterCommand? {
         let oldest = ClusterCoding.oldestSupportedLevel
         return ring.allSatisfy { levels[$0] ?? 1 >= oldest } ? .raiseLevel(level: oldest) : nil
+    }
+
+    /// The members of the group that replicate the log.
+    ///
+    /// An unsupported release stores entries that it cannot apply, so it could become a leader that fences no node and restarts no VM.
+    /// All other members must leave it out at the same message. So each must have announced a level, and none may run Apus 0.5.0.
+    ///
+    /// - Parameter levels: The levels that were announced since the group last changed.
+    static func logMembers(among members: [GroupMember], levels: [NodeID: Int]) -> [GroupMember] {
+        let announced = members.compactMap { levels[$0.node] }
+        guard announced.count == members.count, !announced.contains(ClusterCoding.oldestSupportedLevel) else { return members }
+        return zip(members, announced).filter { $1 >= ClusterCoding.oldestSupportedLevel }.map(\.0)
     }
 }
