@@ -271,7 +271,9 @@ struct KeptProtectionTests {
     func sites() throws {
         let vm = try #require(state.machines[web])
         for isBackedUp in [true, false] {
-            let losses = state.losses(moving: vm, to: site, isBackedUp: isBackedUp, hasFailover: false)
+            let ruleSets = vm.machine.definition.ruleSetNames(in: state.ruleSets ?? [:])
+            let terms = SiteMoveTerms(isBackedUp: isBackedUp, hasFailover: false, ruleSets: ruleSets, consent: LossConsent())
+            let losses = state.losses(moving: vm, to: site, on: terms)
             #expect(losses.map(\.protection) == (isBackedUp ? [.failover] : [.backup, .failover]))
             let text = (losses.summary + state.siteMoveWarnings(about: vm, to: site)).joined()
             #expect(text.contains("no longer backs up web") == !isBackedUp)

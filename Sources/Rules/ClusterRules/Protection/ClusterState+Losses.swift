@@ -45,26 +45,6 @@ extension ClusterState {
         return protectionImpact(of: request).losses ?? []
     }
 
-    /// The losses of a VM that moves to another site.
-    ///
-    /// - Parameters:
-    ///   - isBackedUp: Whether a backup plan of the destination includes the VM.
-    ///   - hasFailover: Whether the destination has more than one node.
-    public func losses(moving vm: ClusterMachine, to site: PeerSite, isBackedUp: Bool, hasFailover: Bool) -> [ProtectionLoss] {
-        var losses: [ProtectionLoss] = []
-        if !isBackedUp, !backupPlanNames(including: vm.machine.definition).isEmpty {
-            let message =
-                "After the move, this site no longer backs up \(vm.name), and site \(site.name) has no backup plan that includes it. "
-                + "Add the VM to a plan there with `apus backup add PLAN`."
-            losses.append(ProtectionLoss(vm.name, .backup, message))
-        }
-        if !hasFailover, nodes.count > 1, vm.policy?.startsByItself != false, vm.policy?.possibleOwners.count != 1 {
-            let message = "Site \(site.name) has only one node, so \(vm.name) cannot fail over automatically there."
-            losses.append(ProtectionLoss(vm.name, .failover, message))
-        }
-        return losses
-    }
-
     /// The commands to propose for a request, so that the log compares the protections when it commits them.
     public func guarding(_ commands: [ClusterCommand], with consent: LossConsent) -> [ClusterCommand] {
         hasLevel(Self.safeDefaultsLevel) && !commands.isEmpty ? [.guarded(commands: commands, consent: consent)] : commands
@@ -74,9 +54,16 @@ extension ClusterState {
         var (after, place) = (self, place)
         place.isRequest = true
         try after.applyTransaction(commands, if: [], at: place)
-        let unaccepted = consent.unaccepted(among: losses(becoming: after))
-        guard unaccepted.isEmpty else { throw .lossNotAccepted(unaccepted) }
+        try consent.rejectUnaccepted(losses(becoming: after))
         self = after
+    }
+}
+
+extension LossConsent {
+    /// Rejects a command unless its request names all losses.
+    func rejectUnaccepted(_ losses: [ProtectionLoss]) throws(CommandRejection) {
+        let refused = unaccepted(among: losses)
+        guard refused.isEmpty else { throw .lossNotAccepted(refused) }
     }
 }
 

@@ -4,11 +4,22 @@ import ClusterModel
 extension ClusterState {
     /// The losses of a move in this configuration, which can be newer than the check that produced the terms.
     public func losses(moving vm: ClusterMachine, to site: PeerSite, on terms: SiteMoveTerms) -> [ProtectionLoss] {
-        let added = vm.machine.definition.ruleSetNames(in: ruleSets ?? [:]).filter { !terms.ruleSets.contains($0) }
-        return losses(moving: vm, to: site, isBackedUp: terms.isBackedUp, hasFailover: terms.hasFailover)
-            + added.map {
-                ProtectionLoss(vm.name, .firewall, "\(vm.name) got the firewall rule set \($0) during the move, and could lose it.")
-            }
+        var losses: [ProtectionLoss] = []
+        if !terms.isBackedUp, !backupPlanNames(including: vm.machine.definition).isEmpty {
+            let message =
+                "After the move, this site no longer backs up \(vm.name), and site \(site.name) has no backup plan that includes it. "
+                + "Add the VM to a plan there with `apus backup add PLAN`."
+            losses.append(ProtectionLoss(vm.name, .backup, message))
+        }
+        if !terms.hasFailover, nodes.count > 1, vm.policy?.startsByItself != false, vm.policy?.possibleOwners.count != 1 {
+            let message = "Site \(site.name) has only one node, so \(vm.name) cannot fail over automatically there."
+            losses.append(ProtectionLoss(vm.name, .failover, message))
+        }
+        for name in vm.machine.definition.ruleSetNames(in: ruleSets ?? [:]) where !terms.ruleSets.contains(name) {
+            let message = "\(vm.name) got the firewall rule set \(name) during the move, and could lose it."
+            losses.append(ProtectionLoss(vm.name, .firewall, message))
+        }
+        return losses
     }
 
     /// The losses of a failover that ``ClusterMachine/definition(revertedTo:in:)`` cannot prevent.

@@ -3,7 +3,7 @@ import ClusterModel
 extension SiteGrant {
     /// The grant for the opposite direction, which lets VMs replicate back. A setting that the administrator has specified replaces it.
     ///
-    /// It never allows moves by itself. A move starts a guest and deletes recovery points, so the peer must not choose that right.
+    /// The result allows moves only if `update` does. The peer must not grant itself moves, which start guests and delete recovery points.
     public func reversed(unlessSetIn update: SiteUpdate) -> SiteGrant {
         func reverse(_ mapping: [String: String]) -> [String: String] {
             // The names come from the peer, and appear in terminals.

@@ -99,10 +99,7 @@ extension ClusterState {
         case .release(let handover, let terms):
             let state = try vm.replication(in: .primary)
             guard state.move == handover.move else { throw .invalidSetting("The move of \(vm.name) was canceled.") }
-            if let terms, let peer = site(state.site) {
-                let unaccepted = terms.consent.unaccepted(among: losses(moving: vm, to: peer, on: terms))
-                guard unaccepted.isEmpty else { throw .lossNotAccepted(unaccepted) }
-            }
+            if let terms, let peer = site(state.site) { try terms.consent.rejectUnaccepted(losses(moving: vm, to: peer, on: terms)) }
             vm.become(.replica, generation: state.generation + 1)
             vm.replication?.handover = handover
             return .vmLeftSite
