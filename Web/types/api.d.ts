@@ -810,7 +810,7 @@ interface ProtectionLoss {
   message: string  // Description of the loss.
   protection: Protection  // The name by which a request accepts the loss.
   setting?: string  // The key of `apus vm set` that controls the protection, such as macFilter.lan. Absent if the loss is a side effect.
-  vm: string  // Name of the VM before the change.
+  vm?: string  // Name of the VM before the change. Absent if the loss concerns every VM that uses a device.
 }
 
 interface ProtectionProblem {

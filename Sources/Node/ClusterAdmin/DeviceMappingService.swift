@@ -81,7 +81,7 @@ package struct DeviceMappingService: ClusterComponent {
         let check = DeviceCheck(of: entry, kind: mapping.kind, among: devices)
         if let fault = check.fault { throw error(.refused, "\(entry.node) \(fault.problem). \(fault.remedy)") }
         let isMapped = state.deviceMappings?[mapping.name]?.entries(on: entry.node).contains { $0.address == entry.address } == true
-        if !isMapped, let refusal = check.refusal(toMap: entry, given: Requester.consent) { throw error(.refused, refusal) }
+        if !isMapped { try Requester.consent.require(check.losses(mapping: entry), on: node) }
         // A port and a serial number can select the same USB device.
         for other in (state.deviceMappings ?? [:]).values.filter({ $0.name != mapping.name }) + [mapping] {
             let rivals = other.entries(on: entry.node).filter { $0.address != entry.address }

@@ -24,7 +24,7 @@ extension ApplyPlan {
     /// The losses whose setting the document of their VM omits.
     public func unspecified(among losses: [ProtectionLoss]) -> [ProtectionLoss] {
         var specified: [VMName: Set<String>] = [:]
-        let affected = Set(losses.map(\.vm))
+        let affected = Set(losses.compactMap(\.vm))
         for step in steps {
             guard case .changeVM(let new, let old, _) = step.action, affected.contains(old.name), let source = step.source else { continue }
             var keys = Set(VMSettings.vm.map(\.info.key).filter(source.has))
@@ -35,7 +35,10 @@ extension ApplyPlan {
             }
             specified[old.name] = keys
         }
-        return losses.filter { loss in loss.setting.flatMap { specified[loss.vm]?.contains($0) } != true }
+        return losses.filter { loss in
+            guard let vm = loss.vm, let setting = loss.setting else { return true }
+            return specified[vm]?.contains(setting) != true
+        }
     }
 
     /// The consent for a single step, once the losses of the whole plan are accepted.

@@ -76,9 +76,10 @@ struct DeviceCheckTests {
         let check = try check("0000:01:00.0", among: [device])
         #expect(check.fault == nil && check.warnings.count == 2)
         let entry = DeviceEntry(node: Self.node, address: "0000:01:00.0")
-        #expect(check.refusal(toMap: entry, given: LossConsent())?.contains("--accept-loss device-reset") == true)
-        #expect(check.refusal(toMap: entry, given: LossConsent(accepting: [.deviceReset])) == nil)
-        #expect(try self.check("0000:01:00").refusal(toMap: entry, given: LossConsent()) == nil)
+        let losses = check.losses(mapping: entry)
+        #expect(LossConsent().unaccepted(among: losses).refusal.contains("--accept-loss device-reset"))
+        #expect(LossConsent(accepting: [.deviceReset]).unaccepted(among: losses).isEmpty)
+        #expect(try self.check("0000:01:00").losses(mapping: entry).isEmpty)
     }
 
     @Test("A scan suggests the smallest entry for each device")

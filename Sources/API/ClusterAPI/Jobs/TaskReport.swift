@@ -73,7 +73,7 @@ extension TaskReport: Narrowed {
         seen.task.step = sight.text(task.step)
         seen.task.problem = sight.text(task.problem)
         seen.error = error.map { APIError($0.code, sight.text($0.message), node: $0.node) }
-        seen.error?.losses = error?.losses?.filter { sight.sees($0.vm) }
+        seen.error?.losses = error?.losses?.filter { $0.vm.map { sight.sees($0) } ?? false }
         return seen
     }
 }

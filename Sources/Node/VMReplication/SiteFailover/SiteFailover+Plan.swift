@@ -90,7 +90,7 @@ extension SiteFailover {
             }
         }
         let ready = Set(plans.filter { $0.problem == nil }.map(\.vm))
-        return Assessment(plans: plans, placement: placement, losses: losses.filter { ready.contains($0.vm) })
+        return Assessment(plans: plans, placement: placement, losses: losses.filter { $0.vm.map { ready.contains($0) } ?? false })
     }
 
     /// The plan for a VM before its placement.

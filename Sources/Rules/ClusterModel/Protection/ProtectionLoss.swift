@@ -14,8 +14,8 @@ public enum Protection: String, Hashable, Sendable, Codable, OrderedCases {
 
 /// A protection that a change lowers for one VM.
 public struct ProtectionLoss: Hashable, Sendable, Codable {
-    /// Name of the VM before the change.
-    public var vm: VMName
+    /// Name of the VM before the change. Absent if the loss concerns every VM that uses a device.
+    public var vm: VMName?
     /// The name by which a request accepts the loss.
     public var protection: Protection
     /// The key of `apus vm set` that controls the protection, such as macFilter.lan. Absent if the loss is a side effect.
@@ -24,7 +24,7 @@ public struct ProtectionLoss: Hashable, Sendable, Codable {
     public var message: String
 
     /// Describes a loss.
-    public init(_ vm: VMName, _ protection: Protection, setting: String? = nil, _ message: String) {
+    public init(_ vm: VMName?, _ protection: Protection, setting: String? = nil, _ message: String) {
         (self.vm, self.protection, self.setting, self.message) = (vm, protection, setting, message)
     }
 }
@@ -72,6 +72,6 @@ public struct LossConsent: Hashable, Sendable, Codable {
     /// The losses that the request does not name.
     public func unaccepted(among losses: [ProtectionLoss]) -> [ProtectionLoss] {
         let deleted = Set(deletedVMs)
-        return losses.filter { !accepts($0.protection) && $0.setting.map(settings.contains) != true && !deleted.contains($0.vm) }
+        return losses.filter { !accepts($0.protection) && $0.setting.map(settings.contains) != true && $0.vm.map(deleted.contains) != true }
     }
 }

@@ -26,11 +26,10 @@ public struct DeviceCheck: Hashable, Sendable {
 
     private var lacksReset: Bool { functions.first?.kind == .pci && !functions.contains(where: \.canReset) }
 
-    /// Why a request cannot add the device to a mapping; nil if it can. A device without a reset needs consent (decision 0143).
-    public func refusal(toMap entry: DeviceEntry, given consent: LossConsent) -> String? {
-        guard lacksReset, !consent.accepts(.deviceReset) else { return nil }
-        return "The kernel cannot reset \(entry), so a VM could read the data that the previous VM left in the device. "
-            + "To map it anyway, use the command line with --accept-loss device-reset."
+    /// The protections that VMs lose if the device is added to a mapping (decision 0143).
+    public func losses(mapping entry: DeviceEntry) -> [ProtectionLoss] {
+        let message = "The kernel cannot reset \(entry), so a VM could read the data that the previous VM left in the device."
+        return lacksReset ? [ProtectionLoss(nil, .deviceReset, message)] : []
     }
 
     /// The identity that the entry records: that of a storage function, because it decides the fencing, or else that of the first one.
