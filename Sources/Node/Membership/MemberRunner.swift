@@ -112,11 +112,6 @@ public actor MemberRunner: ConfigurationSource {
         do { return try configuration.text() } catch { throw APIError(.refused, "\(error)") }
     }
 
-    /// Orders a change, and tells what is certain of it.
-    public func order(_ command: ClusterCommand, requestedBy: String?, within limit: Duration = .seconds(10)) async -> OrderOutcome {
-        await submit(command, requestedBy: requestedBy, within: limit).outcome
-    }
-
     /// Proposes a change, and returns its outcome and the log's reason for a rejection.
     public func submit(
         _ command: ClusterCommand, requestedBy: String?, within limit: Duration = .seconds(10)

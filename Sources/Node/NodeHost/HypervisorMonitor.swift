@@ -61,7 +61,7 @@ package struct HypervisorMonitor: Sendable {
         let note = EventNote(
             node: member.nodeID, severity: problem == nil ? .information : .error, cause: problem.map { "KVM check failed: \($0)." },
             sentence: problem == nil ? "KVM works again on \(node)." : "\(node) accepts no VMs because it cannot use KVM.")
-        if case .applied = await context.engine.order(.noteEvent(note: note), requestedBy: nil) { return true }
+        if case .applied = await context.engine.submit(.noteEvent(note: note), requestedBy: nil).outcome { return true }
         return false
     }
 }

@@ -57,7 +57,7 @@ extension UserService {
 
     /// Stores the result of a check. If that fails, the previous result applies until it expires.
     func record(_ check: ProviderCheck, of name: UserName, within limit: Duration = .seconds(30)) async {
-        let outcome = await context.engine.order(.recordProviderCheck(user: name, check: check), requestedBy: nil, within: limit)
+        let outcome = await context.engine.submit(.recordProviderCheck(user: name, check: check), requestedBy: nil, within: limit).outcome
         guard outcome != .applied else { return }
         logger.warning("failed to record the state of a single sign-on account", metadata: ["user": "\(name)", "reason": "\(outcome)"])
     }

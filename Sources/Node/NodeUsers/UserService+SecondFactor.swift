@@ -30,7 +30,7 @@ extension UserService {
             try changeLocalUsers { (users) throws(CommandRejection) in isTaken = users[name]?.secondFactor?.take(proof) ?? false }
             return isTaken
         }
-        switch await context.engine.order(.takeProof(user: name, proof: proof), requestedBy: name.rawValue) {
+        switch await context.engine.submit(.takeProof(user: name, proof: proof), requestedBy: name.rawValue).outcome {
         case .applied: return true
         case .rejected: return false
         case .notTaken(let reason), .unknown(let reason):

@@ -51,7 +51,7 @@ extension UserService: SignInAuthority {
                 untoldSessions[id] = nil
                 continue
             }
-            guard case .applied = await context.engine.order(.endSession(id: id, until: end), requestedBy: nil, within: .seconds(2)) else {
+            guard case .applied = await context.engine.submit(.endSession(id: id, until: end), requestedBy: nil, within: .seconds(2)).outcome else {
                 return
             }
             untoldSessions[id] = nil

@@ -39,7 +39,7 @@ extension MembershipService {
         guard state.hasLevel(ClusterState.safeDefaultsLevel), let own = member.flatMap({ state.nodes[$0.nodeID] }),
             let processor = machines.host.processor, processor != own.processor
         else { return }
-        let outcome = await context.engine.order(.setProcessor(node: own.id, processor: processor), requestedBy: nil)
+        let outcome = await context.engine.submit(.setProcessor(node: own.id, processor: processor), requestedBy: nil).outcome
         if outcome != .applied { logger.info("failed to record the CPU of this node, will retry", metadata: ["reason": "\(outcome)"]) }
     }
 

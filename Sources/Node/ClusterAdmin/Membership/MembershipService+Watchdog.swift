@@ -26,7 +26,7 @@ extension MembershipService {
         let seconds = isMistaken ? nil : watchdog.armedSeconds
         let isPrecise = seconds != nil && watchdog.isPrecise ? true : nil
         if own.watchdogSeconds != seconds || own.isWatchdogPrecise != isPrecise {
-            let outcome = await context.engine.order(.setWatchdog(node: own.id, seconds: seconds, isPrecise: isPrecise), requestedBy: nil)
+            let outcome = await context.engine.submit(.setWatchdog(node: own.id, seconds: seconds, isPrecise: isPrecise), requestedBy: nil).outcome
             guard case .applied = outcome else { return }
             logger.notice(
                 "recorded the watchdog state in the cluster configuration",

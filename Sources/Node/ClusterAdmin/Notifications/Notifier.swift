@@ -67,7 +67,7 @@ package actor Notifier {
         let reports = schedule.reports(for: state, now: now, isLast: isLast)
         guard !reports.isEmpty else { return }
         // What did not get there is asked for again.
-        let outcome = await context.engine.order(.recordDeliveries(reports: reports), requestedBy: nil, within: .seconds(1))
+        let outcome = await context.engine.submit(.recordDeliveries(reports: reports), requestedBy: nil, within: .seconds(1)).outcome
         if outcome != .applied { logger.info("failed to record notification deliveries", metadata: ["reason": "\(outcome)"]) }
     }
 

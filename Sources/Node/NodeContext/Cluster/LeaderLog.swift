@@ -14,5 +14,5 @@ package protocol LeaderLog: Sendable {
 extension ClusterContext: LeaderLog {
     package var ring: [NodeID] { get async { await engine.view?.standing.ring ?? [] } }
 
-    package func submit(_ command: ClusterCommand) async -> OrderOutcome { await engine.order(command, requestedBy: nil) }
+    package func submit(_ command: ClusterCommand) async -> OrderOutcome { await engine.submit(command, requestedBy: nil).outcome }
 }

@@ -41,7 +41,7 @@ package struct ReplicatedOwnership: MachineRegistry {
     package var viewChanges: Broadcast? { engine.viewChanges }
     package var nodeID: NodeID? { context.member?.nodeID }
     package func requireCluster() throws(APIError) { try context.requireCluster() }
-    package func order(_ command: ClusterCommand) async -> OrderOutcome { await engine.order(command, requestedBy: nil) }
+    package func order(_ command: ClusterCommand) async -> OrderOutcome { await engine.submit(command, requestedBy: nil).outcome }
 
     // MARK: Reading
 
@@ -254,7 +254,7 @@ package struct ReplicatedOwnership: MachineRegistry {
                 guard isPresent || uncertain != nil else { return .notWritten("\(owner) is no longer online.") }
                 let change = OwnerChange(
                     machine: machine.name, from: from, to: isPresent ? to : from, epoch: epoch, cause: isPresent ? cause : .reconciliation)
-                switch await engine.order(.changeOwner(change: change), requestedBy: Requester.name, within: Self.answer) {
+                switch await engine.submit(.changeOwner(change: change), requestedBy: Requester.name, within: Self.answer).outcome {
                 case .applied: return isPresent ? .written : .notWritten("\(owner) is no longer online.")
                 case .rejected(let reason):
                     if let now = await engine.view?.state.machines[machine.name], now.owner == to, now.epoch == epoch { return .written }

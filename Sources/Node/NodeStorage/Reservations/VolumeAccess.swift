@@ -336,7 +336,7 @@ package actor VolumeAccess {
     private func confirm(_ keys: [DiskID: NodeReservationKey], _ place: Place) async throws {
         guard !keys.isEmpty else { return }
         let order = ClusterCommand.recordReconciliation(node: place.node, findings: [])
-        let isConfirmed = if case .applied = await context.engine.order(order, requestedBy: nil) { true } else { false }
+        let isConfirmed = if case .applied = await context.engine.submit(order, requestedBy: nil).outcome { true } else { false }
         let now = try await self.place(on: place.path)
         for disk in keys.keys { self[place.path].unconfirmed[disk] = nil }
         guard isConfirmed, now?.session.number == place.session.number else {
