@@ -16,8 +16,8 @@ import VMProcess
 package enum Snapshots {
     /// Lists the snapshots without the lock, so that it neither waits for an operation nor disturbs one.
     package static func all(_ vm: isolated some VMHandle) async throws(APIError) -> [MachineSnapshot] {
-        // Replication may be writing to the images.
-        if await vm.registry.state?.machines[vm.name]?.isStandby == true { return [] }
+        // Replication may be writing to the images. It leaves those of a superseded VM alone until the failback makes it a replica.
+        if let entry = await vm.registry.state?.machines[vm.name], entry.isStandby, entry.replication?.role != .superseded { return [] }
         for _ in 0..<10 {
             let (machine, local) = (vm.stored.machine, vm.local)
             if machine.isIncomplete == true { return [] }
