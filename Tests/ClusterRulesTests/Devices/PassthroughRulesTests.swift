@@ -277,6 +277,18 @@ struct PassthroughRulesTests {
         #expect(try [first, plain].map { try failback(of: vm($0), in: state, well: [three], hour: 1)?.rawValue } == [nil, "node3"])
     }
 
+    @Test("A drain that restarts a VM with devices records no migration")
+    mutating func restartEvent() throws {
+        cluster.state.nodes[one]?.service = .draining
+        for name in [first, plain] {
+            cluster.state.machines[name]?.desired = .running
+            try cluster.commit(.changeOwner(change: OwnerChange(machine: name, from: one, to: two, epoch: 2, cause: .migration)))
+        }
+        let events = state.history.suffix(2)
+        #expect(events.map(\.code) == [EventCode.vmReassigned.rawValue, EventCode.vmMigrated.rawValue])
+        #expect(events.first?.sentence.hasSuffix("which starts it again.") == true)
+    }
+
     // MARK: Reports
 
     @Test("The notes state the limits of a VM before it is saved")

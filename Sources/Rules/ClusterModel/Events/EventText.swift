@@ -176,6 +176,7 @@ struct EventText {
         case .vmFailoverStarted: "The failover of \(f.vm) from \(f.source) began. \(f.node) is starting the VM."
         case .vmStartFailed: "\(f.vm) failed to start on \(f.node). \(f.destination) tries next."
         case .vmStartBlocked: "No node can start \(f.vm). The cluster keeps trying."
+        case .vmReassigned where f.isTrue("starts"): "\(f.vm) was reassigned from \(f.source) to \(f.node), which starts it again."
         case .vmReassigned: "\(f.vm) was reassigned from \(f.source) to \(f.node). It remains stopped."
         case .vmOwnerCorrected: "The owner of \(f.vm) was corrected to \(f.node)."
         case .vmOwnershipRenewed: "\(f.node) renewed its ownership of \(f.vm)."

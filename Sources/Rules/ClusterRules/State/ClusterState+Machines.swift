@@ -171,7 +171,12 @@ extension ClusterState {
         let source = ["source": name(of: change.from)]
         switch change.cause {
         case .migration:
-            recordEvent(.vmMigrated, node: change.to, vm: change.machine, with: source, at: place)
+            if hasLevel(Self.safeDefaultsLevel), machine.desired == .running, machine.machine.definition.hasHostDevices {
+                let details = ["source": name(of: change.from), "starts": "true"]
+                recordEvent(.vmReassigned, node: change.to, vm: change.machine, with: details, at: place)
+            } else {
+                recordEvent(.vmMigrated, node: change.to, vm: change.machine, with: source, at: place)
+            }
             // Both ends of a migration wait for exactly this entry; they need no order.
             return
         case .failover:
