@@ -9,7 +9,7 @@ import Testing
 struct AcceleratorPreflightTests {
     private static func node(_ name: String, _ acceleration: Acceleration, receives: [Acceleration]? = nil) -> NodeFacts {
         var facts = NodeFacts.sample(name, acceleration: acceleration, totalMiB: 8_000, freeMiB: 8_000, disks: [DiskID("d")])
-        facts.accelerations = receives
+        facts.accelerations = receives ?? [acceleration]
         return facts
     }
 
@@ -30,8 +30,6 @@ struct AcceleratorPreflightTests {
         #expect(Self.check(running: .kvm, from: emulating, to: current).isEmpty)
         #expect(Self.check(running: .tcg, from: emulating, to: current).isEmpty)
         #expect(Self.check(running: .kvm, from: emulating, to: Self.node("n2", .tcg, receives: [.tcg])).first?.contains("with kvm") == true)
-        // An older version would build the VM with its own accelerator.
-        #expect(Self.check(running: .tcg, from: emulating, to: Self.node("n2", .kvm)).first?.contains("with tcg") == true)
     }
 
     @Test("A node without a working firewall refuses only filtered VMs")

@@ -377,8 +377,10 @@ struct PreflightTests {
                     isMigrating: false)
             ).first?.contains("unprivileged_userfaultfd") == true)
         #expect(look(there: [web]).first?.contains("already") == true)
-        #expect(look(layout: .basic).isEmpty, "a node of an older version says nothing of layouts")
-        #expect(look(layout: .watched).first?.hasPrefix("n2 does not support all devices that web was started with") == true)
+        var older = facts(n2)
+        older.layouts = [HardwareLayout.basic.rawValue]
+        #expect(look(destination: older, layout: .basic).isEmpty)
+        #expect(look(destination: older, layout: .watched).first?.hasPrefix("n2 does not support all devices that web was started") == true)
         #expect(look(migrating: true).first?.contains("--cancel") == true)
         #expect(look(destination: facts(n2, types: [], cpus: [], available: 0, bridges: [], disks: [])).count == 5)
     }

@@ -162,7 +162,7 @@ enum Samples {
         node: n1, apusVersion: "0.1.0", qemuVersion: "7.2.9", acceleration: .kvm, accelerationEvidence: "A guest ran.",
         machineTypes: ["pc-q35-7.2"],
         cpuModels: ["Nehalem"], memoryTotalMiB: 65_536, memoryAvailableMiB: 30_000, bridges: ["br0"], disks: [disk], machinesRunning: 4,
-        acceptsPostCopy: true, bridgeDelays: ["br0": 30], layouts: [1, 2])
+        acceptsPostCopy: true, bridgeDelays: ["br0": 30])
     static let nodeStatuses = [
         NodeStatus(name: n1, address: "10.71.0.1", facts: facts, problem: nil, isCoordinator: true, state: .paused),
         NodeStatus(name: n2, address: "10.71.0.2", facts: nil, problem: "No answer within 2 s.", isCoordinator: false),

@@ -561,7 +561,7 @@ interface LoadHistory {
 
 interface MachineLoad {
   cpu: number  // Utilization of the vCPUs, from 0 to 1.
-  memoryUsedBytes?: number  // Memory that the guest reports as used, or else the host memory of the VM, up to its size. Absent from an older version.
+  memoryUsedBytes: number  // Memory that the guest reports as used, or else the host memory of the VM, up to its size. Absent from an older version.
   name: string
   readBytesPerSecond: number  // Disk read rate. With a fixed list of nodes, this value and writeBytesPerSecond are 0.
   receivedBytesPerSecond: number  // Network traffic that the guest receives.
@@ -707,7 +707,7 @@ interface NodeFacts {
   acceleration: Acceleration  // Accelerator, detected by starting a minimal guest.
   accelerationEvidence: string  // Why this accelerator is used.
   accelerationProblem?: string  // Why KVM does not work on a node that requires it. Such a node accepts no VMs.
-  accelerations?: Acceleration[]  // Accelerators with which the node can receive a running VM. Older versions support only acceleration.
+  accelerations: Acceleration[]  // Accelerators with which the node can receive a running VM. Older versions support only acceleration.
   acceptsPostCopy: boolean  // Whether the host kernel allows QEMU to receive post-copy migrations. See the sysctl vm.unprivileged_userfaultfd.
   apusVersion: string
   bridgeDelays?: Record<string, number>  // For each bridge with spanning tree enabled, the seconds until a VM that migrates to this node is reachable.
@@ -722,16 +722,16 @@ interface NodeFacts {
   cpuVendor?: string  // GenuineIntel or AuthenticAMD.
   disks: string[]  // Shared disks that the node is connected to.
   freeDevices?: Record<string, number>  // Number of usable devices that no VM holds, by device mapping. Absent if the node has no mapped devices.
-  isCompared?: boolean  // Whether the VMs running on the node have been reconciled with the cluster configuration. Absent from older versions.
+  isCompared: boolean  // Whether the VMs running on the node have been reconciled with the cluster configuration. Absent from older versions.
   isQuarantined?: boolean  // True if the node is the last choice for a VM. Placement sets it from the configuration, and nodes do not report it.
-  layouts?: number[]  // Device layouts that the node supports. Absent if it supports only layout 1.
+  layouts: number[]  // Device layouts that the node supports. Absent if it supports only layout 1.
   machineTypes: string[]  // Versioned machine types that the node's QEMU supports.
   machinesRunning: number
   memoryAvailableMiB: number  // Memory available for a new VM. Excludes a host reserve and committed memory that VMs have not used yet.
   memoryPromisedMiB?: number  // Memory committed to the running VMs, including QEMU overhead. Absent from older versions.
   memoryReclaimableMiB?: number  // Memory that the node can reclaim from VMs with dynamic memory, in addition to `memoryAvailableMiB`. Absent without such VMs.
   memoryTotalMiB: number
-  missingPackages?: ('ovmf' | 'swtpm')[]  // Debian packages that some types of VMs need and that are not installed on the node. Absent from older versions.
+  missingPackages: ('ovmf' | 'swtpm')[]  // Debian packages that some types of VMs need and that are not installed on the node. Absent from older versions.
   networks?: Record<string, NetworkReach>  // Status of the VM networks on the node, by network name. Absent from older versions.
   node: string
   qemuVersion: string
@@ -754,7 +754,7 @@ interface NodeInterface {
 
 interface NodeLoad {
   cpu: number  // CPU utilization of the node, from 0 to 1.
-  cpuCount?: number  // The number of logical CPUs. Absent from an older version.
+  cpuCount: number  // The number of logical CPUs. Absent from an older version.
   history: number[]  // CPU utilization for each of the last 60 minutes, newest last. Shorter if the node service started recently.
   machines: MachineLoad[]  // VMs that are running on the node, sorted by name.
   memoryBytes: number

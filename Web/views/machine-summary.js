@@ -98,10 +98,9 @@ function Loads({ load, memoryMiB }) {
   const network = (/** @type {MachineLoad} */ load) => load.receivedBytesPerSecond + load.sentBytesPerSecond
   return h('div.loads',
     h('span', 'CPU'), h(Spark, { values: samples.map(load => load.cpu), top: 1, label: 'CPU usage' }), h('b', percent(load.cpu)),
-    load.memoryUsedBytes !== undefined && together(
-      h('span', 'Memory'),
-      h(Spark, { values: samples.flatMap(load => load.memoryUsedBytes ?? []), top: memoryMiB * 2 ** 20, label: 'Memory usage' }),
-      h('b', bytes(load.memoryUsedBytes))),
+    h('span', 'Memory'),
+    h(Spark, { values: samples.map(load => load.memoryUsedBytes), top: memoryMiB * 2 ** 20, label: 'Memory usage' }),
+    h('b', bytes(load.memoryUsedBytes)),
     h('span', 'Disks'),
     h(Spark, { values: samples.map(disks), top: littleTraffic, label: 'Disk traffic' }),
     h('b', `${bytes(disks(load))}/s`),

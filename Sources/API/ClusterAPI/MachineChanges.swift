@@ -188,7 +188,7 @@ public enum RoomOrder: Hashable, Sendable, Codable {
     /// `reserve` is nil for ``ReserveUse/ifDepleted``.
     case extend(machine: VMName, disks: [String: UInt64], reserve: ReserveUse? = nil)
     /// Room on another volume for disks of a machine, as much as they have; for those that are there already none. Of disks in `sizes` so many bytes, also
-    /// on the same volume; an older version gives them what they have.
+    /// on the same volume.
     case move(machine: VMName, disks: [String], volume: String, sizes: [String: UInt64]? = nil)
     /// Room of a machine that nothing counts on goes back, and volumes show the rest under its name.
     case tidy(machine: VMName)

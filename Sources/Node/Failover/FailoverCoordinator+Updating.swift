@@ -131,7 +131,7 @@ extension FailoverCoordinator {
     /// What keeps a node from being as good as before it was updated; nil for nothing.
     private func trouble(with node: ClusterNode, _ state: ClusterState) async -> String? {
         guard let facts = await facts(state, ofPaused: true)[node.id] else { return "\(node.name) responds" }
-        guard facts.isCompared != false else { return "\(node.name) has reconciled its VMs with the cluster configuration" }
+        guard facts.isCompared else { return "\(node.name) has reconciled its VMs with the cluster configuration" }
         if let missing = state.volumes.keys.filter({ !facts.disks.contains($0) }).min() {
             return "\(node.name) can access the disk \(missing)"
         }

@@ -7,7 +7,6 @@ extension HostCapabilities {
     package func facts(
         of node: NodeName, memory: HostMemory, disks: [DiskID], machinesRunning: Int, networks: HostNetworks
     ) async -> NodeFacts {
-        let missing = HostFacts.missingPackages()
         let allBridges = HostFacts.bridges()
         let bridges = allBridges.filter { !NetworkPlan.isOwn($0) }
         let delays = Dictionary(uniqueKeysWithValues: bridges.map { ($0, HostFacts.portDelaySeconds(of: $0)) }).compactMapValues(\.self)
@@ -20,9 +19,9 @@ extension HostCapabilities {
             memoryTotalMiB: memory.total, memoryAvailableMiB: memory.available, bridges: bridges, disks: disks,
             machinesRunning: machinesRunning,
             acceptsPostCopy: acceptsPostCopy, bridgeDelays: delays.isEmpty ? nil : delays,
-            unlinkedBridges: unlinked.isEmpty ? nil : unlinked,
-            layouts: HardwareLayout.allCases.map(\.rawValue), cpuFeatures: qemu.cpuFeatures, cpuVendor: cpu.vendor,
-            missingPackages: missing, memoryPromisedMiB: memory.promised)
+            unlinkedBridges: unlinked.isEmpty ? nil : unlinked, cpuFeatures: qemu.cpuFeatures, cpuVendor: cpu.vendor,
+            memoryPromisedMiB: memory.promised)
+        facts.missingPackages = HostFacts.missingPackages()
         facts.accelerationProblem = hypervisor.problem
         facts.memoryReclaimableMiB = memory.reclaimable
         facts.accelerations = hypervisor.isKVMWorking ? [.kvm, .tcg] : hypervisor.problem == nil ? [.tcg] : []

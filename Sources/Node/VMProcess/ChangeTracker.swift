@@ -31,7 +31,7 @@ package struct ChangeTracker: Sendable {
         package var consumer: Consumer
         package var point: UUID
         package var disk: String
-        /// Whether a bit covers more than one block, so that marked blocks can be unchanged. Only older nodes create such bitmaps.
+        /// Whether a bit covers more than one block, so that marked blocks can be unchanged. Only Apus 0.3.0 created such bitmaps.
         package var isCoarse = false
         package var isRecording = true
         package var dirtyBytes: UInt64 = 0

@@ -331,10 +331,7 @@ extension LocalMachine {
                 let device = Self.path(of: copy.disk)
                 // Whoever began it may not have got so far, and QEMU does not survive being told twice.
                 let drive = try await monitor.execute(.drive(ofDevice: device))
-                // Earlier versions have no limiter and attach the device to `top`.
-                if drive == copy.limiter || drive == copy.top {
-                    try await monitor.execute(.setDrive(ofDevice: device, to: copy.base))
-                }
+                if drive == copy.limiter { try await monitor.execute(.setDrive(ofDevice: device, to: copy.base)) }
             } catch {
                 // The guest has let go of the device.
                 guard error.isRefusal else { throw error }

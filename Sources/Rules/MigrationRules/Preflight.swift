@@ -130,7 +130,7 @@ public func refusals(
                 + "Install the same QEMU version as on the source node, or a newer one.")
     }
     if let shortage = node.deviceShortage(for: definition) { reasons.append("\(destination) \(shortage). See: apus device list") }
-    if let layout = guest?.layout, !(node.layouts ?? [1]).contains(layout) {
+    if let layout = guest?.layout, !node.layouts.contains(layout) {
         reasons.append(unknownDevices(of: vm, on: destination))
     }
     if guest?.hasEnlargedQueues == true, VirtioQueues.areRejected(byQEMU: node.qemuVersion) {
@@ -150,9 +150,7 @@ public func refusals(
             "\(guest.host) has \(from) CPUs and \(destination) has \(to) CPUs. A running VM cannot change its CPU vendor. "
                 + "Stop the VM and start it on \(destination).")
     }
-    if let guest, node.accelerationProblem == nil,
-        !(node.accelerations ?? [node.acceleration]).contains(guest.acceleration)
-    {
+    if let guest, node.accelerationProblem == nil, !node.accelerations.contains(guest.acceleration) {
         reasons.append(
             "\(vm) runs with \(guest.acceleration.rawValue), and \(destination) runs VMs with \(node.acceleration.rawValue). "
                 + "A running VM cannot change its accelerator. Stop the VM and start it on \(destination).")

@@ -129,7 +129,10 @@ struct FaultToleranceRulesTests {
 
     @Test("A standby needs the accelerator and the CPU vendor of its source")
     mutating func compatibility() throws {
-        for id in [cluster.one, cluster.three] { cluster.facts[id]?.acceleration = .kvm }
+        for id in [cluster.one, cluster.three] {
+            cluster.facts[id]?.acceleration = .kvm
+            cluster.facts[id]?.accelerations = [.kvm]
+        }
         cluster.facts[cluster.one]?.cpuVendor = "GenuineIntel"
         cluster.facts[cluster.three]?.cpuVendor = "AuthenticAMD"
         let reason = try destination()

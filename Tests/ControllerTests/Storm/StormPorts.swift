@@ -123,7 +123,7 @@ extension StormPorts: FailoverOnlyNodes {
         let count = site.state.machines(ownedBy: peer).count
         var facts = NodeFacts.sample(
             node, totalMiB: 8_192, freeMiB: 8_192 - 512 * count, disks: site[peer].reachesSAN ? [volume] : [], machinesRunning: count)
-        facts.isCompared = site[peer].gate?.mayStart
+        facts.isCompared = site[peer].gate?.mayStart ?? true
         return facts
     }
 

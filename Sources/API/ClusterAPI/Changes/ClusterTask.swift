@@ -13,7 +13,6 @@ public struct ClusterTask: Hashable, Identifiable, Described {
         /// The configuration is tested.
         case validation
         /// Another change of the cluster or its nodes; or something that a machine was told to do, whose name is ``subject``.
-        /// (Nodes of an earlier version would not understand a further kind.)
         case change
     }
     public enum Outcome: String, Hashable, CaseIterable, Described { case done, failed, cancelled }

@@ -5,8 +5,8 @@ public struct NodeLoad: Hashable, Described {
     public var node: NodeName
     /// CPU utilization of the node, from 0 to 1.
     public var cpu: Double
-    /// The number of logical CPUs; nil from an older version.
-    public var cpuCount: Int?
+    /// The number of logical CPUs.
+    public var cpuCount = 0
     public var memoryBytes: UInt64
     /// Memory that is not available to new programs: `MemTotal` minus `MemAvailable` (proc(5)).
     public var memoryUsedBytes: UInt64
@@ -36,8 +36,8 @@ public struct MachineLoad: Hashable, Described {
     /// Network traffic that the guest receives.
     public var receivedBytesPerSecond: UInt64
     public var sentBytesPerSecond: UInt64
-    /// Memory that the guest reports as used, or else the host memory of the VM, up to its size. Absent from an older version.
-    public var memoryUsedBytes: UInt64?
+    /// Memory that the guest reports as used, or else the host memory of the VM, up to its size.
+    public var memoryUsedBytes: UInt64 = 0
 
     public init(
         name: VMName, cpu: Double, readBytesPerSecond: UInt64, writeBytesPerSecond: UInt64, receivedBytesPerSecond: UInt64,

@@ -71,9 +71,9 @@ package actor LoadBalancer {
     private func measure(_ facts: [NodeID: NodeFacts], in state: ClusterState) async throws -> [NodeID: PressureSample] {
         var samples: [NodeID: PressureSample] = [:]
         for load in try await loads() {
-            guard let id = state.node(named: load.node)?.id, let facts = facts[id], let cpuCount = load.cpuCount else { continue }
+            guard let id = state.node(named: load.node)?.id, let facts = facts[id] else { continue }
             samples[id] = PressureSample(
-                cpu: load.cpu, cpuCount: cpuCount, machines: Dictionary(load.machines.map { ($0.name, $0.cpu) }) { $1 }, facts: facts,
+                cpu: load.cpu, cpuCount: load.cpuCount, machines: Dictionary(load.machines.map { ($0.name, $0.cpu) }) { $1 }, facts: facts,
                 overcommitPercent: state.memoryPercent)
         }
         return samples

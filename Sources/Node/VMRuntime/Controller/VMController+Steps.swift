@@ -184,7 +184,7 @@ extension VMController {
         do {
             if state.usesNFS(machine.machine), await !unsettledDisks(of: machine.machine).isEmpty { return }
             // A node that has not reconciled its VMs could take an outdated QEMU process for this VM.
-            var others = try await factsOfTakers(in: state).filter { $0.value.isCompared != false }
+            var others = try await factsOfTakers(in: state).filter { $0.value.isCompared }
             others[id] = nil
             // Where it came from it may not have been started either.
             if elapsed < StartAttempts.returnDelay, !notes.ranHere, let last = machine.arrival?.from { others[last] = nil }

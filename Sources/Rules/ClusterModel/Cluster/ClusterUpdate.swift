@@ -64,7 +64,7 @@ public struct HostUpdate: Hashable, Sendable, Codable {
     public var failedServices: [String]?
     /// The worldwide name of a shared disk that has fewer working paths than before the update; nil for none.
     public var missingPath: String?
-    /// Version of QEMU that the pending update installs. Absent if QEMU does not change, and from older versions.
+    /// Version of QEMU that the pending update installs. Absent if QEMU does not change.
     public var dueQEMUVersion: String?
     /// True if the pending update installs only packages of QEMU. Otherwise absent.
     public var isQEMUOnly: Bool?

@@ -46,7 +46,7 @@ public struct MemoryImage: Hashable, Sendable, Codable {
 
     /// Why a node cannot load the image, as a phrase that follows the node's name; nil if it can.
     public func obstacle(on node: NodeFacts) -> String? {
-        if !(node.accelerations ?? [node.acceleration]).contains(acceleration) {
+        if !node.accelerations.contains(acceleration) {
             return "cannot use \(acceleration.rawValue), which the saved state needs"
         }
         if let cpuVendor, let other = node.cpuVendor, other != cpuVendor {
@@ -55,7 +55,7 @@ public struct MemoryImage: Hashable, Sendable, Codable {
         if hasEnlargedQueues == true, VirtioQueues.areRejected(byQEMU: node.qemuVersion) {
             return "has QEMU \(node.qemuVersion), which cannot load the enlarged virtio queues of the saved state"
         }
-        return node.layouts?.contains(layout) == false ? "does not support all devices of the saved state" : nil
+        return node.layouts.contains(layout) ? nil : "does not support all devices of the saved state"
     }
 }
 

@@ -222,7 +222,7 @@ public struct VMStatus: Hashable, Sendable, Codable {
     ///
     /// This ends when the VM is stopped, or at its next boot.
     public var isSecureBootInactive: Bool?
-    /// The QEMU process of the VM. Absent if the VM has none, and from older versions.
+    /// The QEMU process of the VM. Absent if the VM has none.
     public var qemu: QEMUStatus?
 
     public init(

@@ -31,38 +31,38 @@ public struct NodeFacts: Hashable, Sendable, Codable {
     public var bridgeDelays: [String: Int]?
     /// Bridges whose uplink has no link.
     public var unlinkedBridges: [String]?
-    /// Bridges that are down or have no forwarding uplink, by name. A routed or host-only bridge has no uplink. Absent from older versions.
+    /// Bridges that are down or have no forwarding uplink, by name. A routed or host-only bridge has no uplink. Absent for none.
     ///
     /// It includes the bridges of VM networks.
     public var bridgeFaults: [String: BridgeFault]?
-    /// The largest packet in bytes that each bridge and its uplinks carry, by bridge. Absent from older versions.
+    /// The largest packet in bytes that each bridge and its uplinks carry, by bridge. Absent from Apus 0.5.0.
     public var bridgeMTUs: [String: Int]?
-    /// IP addresses of the host and of its gateways, which only a router VM can use. Absent from older versions.
+    /// IP addresses of the host and of its gateways, which only a router VM can use. Absent from Apus 0.5.0.
     public var reservedAddresses: [IPNetwork]?
-    /// Whether the VMs running on the node have been reconciled with the cluster configuration. Absent from older versions.
+    /// Whether the VMs running on the node have been reconciled with the cluster configuration.
     ///
     /// Until then, the node receives no VMs, because it could mistake an old QEMU process for the VM.
-    public var isCompared: Bool?
-    /// Device layouts that the node supports. Absent if it supports only layout 1.
+    public var isCompared = true
+    /// Device layouts that the node supports.
     ///
     /// See ``HardwareLayout``.
-    public var layouts: [Int]?
-    /// CPU features that are available to guests on this node, by their QEMU names. Absent from older versions.
+    public var layouts = HardwareLayout.allCases.map(\.rawValue)
+    /// CPU features that are available to guests on this node, by their QEMU names. Absent if unknown.
     public var cpuFeatures: [String]?
     /// GenuineIntel or AuthenticAMD.
     public var cpuVendor: String?
-    /// Debian packages that some types of VMs need and that are not installed on the node. Absent from older versions.
-    public var missingPackages: [HostPackage]?
-    /// Memory committed to the running VMs, including QEMU overhead. Absent from older versions.
+    /// Debian packages that some types of VMs need and that are not installed on the node.
+    public var missingPackages: [HostPackage] = []
+    /// Memory committed to the running VMs, including QEMU overhead. Absent for a user who sees only some VMs.
     public var memoryPromisedMiB: Int?
     /// Memory that the node can reclaim from VMs with dynamic memory, in addition to `memoryAvailableMiB`. Absent without such VMs.
     public var memoryReclaimableMiB: Int?
-    /// Status of the VM networks on the node, by network name. Absent from older versions.
+    /// Status of the VM networks on the node, by network name.
     public var networks: [String: NetworkReach]?
     /// Why KVM does not work on a node that requires it. Such a node accepts no VMs.
     public var accelerationProblem: String?
-    /// Accelerators with which the node can receive a running VM. Older versions support only ``acceleration``.
-    public var accelerations: [Acceleration]?
+    /// Accelerators with which the node can receive a running VM.
+    public var accelerations: [Acceleration]
     /// Width of the host's physical addresses.
     public var cpuAddressBits: Int?
     /// Why VMs under KVM cannot use vhost-net.
@@ -71,7 +71,7 @@ public struct NodeFacts: Hashable, Sendable, Codable {
     public var certificateWarning: String?
     /// Number of usable devices that no VM holds, by device mapping. Absent if the node has no mapped devices.
     public var freeDevices: [DeviceMappingName: Int]?
-    /// The state of its storage, links and fencing; nil outside a cluster and from an older version.
+    /// The state of its storage, links and fencing; nil outside a cluster.
     public var condition: NodeCondition?
     /// True if the node is the last choice for a VM. Placement sets it from the configuration, and nodes do not report it.
     public var isQuarantined: Bool?
@@ -80,11 +80,9 @@ public struct NodeFacts: Hashable, Sendable, Codable {
         node: NodeName, apusVersion: String, qemuVersion: String, acceleration: Acceleration, accelerationEvidence: String,
         machineTypes: [String],
         cpuModels: [String], memoryTotalMiB: Int, memoryAvailableMiB: Int, bridges: [String], disks: [DiskID], machinesRunning: Int,
-        acceptsPostCopy: Bool, bridgeDelays: [String: Int]? = nil, unlinkedBridges: [String]? = nil, isCompared: Bool? = nil,
-        layouts: [Int]? = nil, cpuFeatures: [String]? = nil, cpuVendor: String? = nil, missingPackages: [HostPackage]? = nil,
-        memoryPromisedMiB: Int? = nil
+        acceptsPostCopy: Bool, bridgeDelays: [String: Int]? = nil, unlinkedBridges: [String]? = nil, cpuFeatures: [String]? = nil,
+        cpuVendor: String? = nil, memoryPromisedMiB: Int? = nil
     ) {
-        self.missingPackages = missingPackages
         self.memoryPromisedMiB = memoryPromisedMiB
         self.cpuFeatures = cpuFeatures
         self.cpuVendor = cpuVendor
@@ -103,8 +101,7 @@ public struct NodeFacts: Hashable, Sendable, Codable {
         self.acceptsPostCopy = acceptsPostCopy
         self.bridgeDelays = bridgeDelays
         self.unlinkedBridges = unlinkedBridges
-        self.isCompared = isCompared
-        self.layouts = layouts
+        accelerations = [acceleration]
     }
 
     /// The memory that a new VM can get: the free memory and the reclaimable memory.
@@ -135,7 +132,7 @@ public enum HostPackage: String, Hashable, Sendable, Codable, CaseIterable {
 extension NodeFacts {
     /// The CPU features that a VM uses and this node lacks.
     public func missingFeatures(for definition: VMDefinition) -> [String] {
-        // An older version reports no features. Its list of models covers the levels.
+        // The facts of a validation have no features. The list of models covers the levels.
         guard let cpuFeatures else { return definition.cpuFeatures ?? [] }
         let offered = Set(cpuFeatures)
         return definition.requiredCPUFeatures.filter { !offered.contains($0) }

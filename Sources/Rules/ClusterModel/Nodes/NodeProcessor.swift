@@ -7,7 +7,7 @@ public struct NodeProcessor: Hashable, Sendable, Codable {
     public var vendor: String?
     /// The models of ``CPUGeneration/all`` that the node can run.
     public var models: [String]
-    /// The sorted QEMU names of the features; nil from an older version.
+    /// The sorted QEMU names of the features; nil if they are unknown.
     public var features: [String]?
 
     /// - Parameter models: All models that the node can run.

@@ -26,7 +26,7 @@ extension ClusterState {
         let (ids, nodes) = (pool.ids, pool.facts)
 
         func obstacle(on node: NodeFacts) -> String? {
-            if let needed = facts[vm.owner]?.acceleration, !(node.accelerations ?? [node.acceleration]).contains(needed) {
+            if let needed = facts[vm.owner]?.acceleration, !node.accelerations.contains(needed) {
                 return "\(node.node) cannot use \(needed.rawValue)"
             }
             if let source = facts[vm.owner], source.acceleration == .kvm, let needed = source.cpuVendor, let vendor = node.cpuVendor,

@@ -12,7 +12,7 @@ public struct ProtectionAssessment: Sendable {
     /// Combines the forecast with the condition of the nodes, backups and replicas.
     ///
     /// - Parameters:
-    ///   - conditions: An entry for each node that responds. It is nil for an older version.
+    ///   - conditions: An entry for each node that responds. It is nil if the node reports no condition.
     ///   - replicas: The measured protection of replicated VMs, by UUID.
     public init(
         of state: ClusterState, forecast: ClusterForecast, conditions: [NodeID: NodeCondition?], replicas: [UUID: ProtectionStatus] = [:],

@@ -68,7 +68,7 @@ public struct StartCheck: Sendable {
             return result(node.lack(for: attachment.adapter)) ?? uplinkProblem(of: attachment.adapter, on: node)
                 ?? comparison.problem(of: attachment.adapter, on: node, comparedWith: owner)
         case .package(let package):
-            return result(node.missingPackages?.contains(package) == true ? "lacks the Debian package \(package.rawValue)" : nil)
+            return result(node.missingPackages.contains(package) ? "lacks the Debian package \(package.rawValue)" : nil)
         case .volume(let disk, let isWritten):
             let volume = node.condition?.volumes.first { $0.disk == disk }
             let label = volume?.label ?? labels[disk] ?? disk.description
