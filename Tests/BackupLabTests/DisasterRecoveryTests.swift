@@ -60,7 +60,7 @@ struct DisasterRecoveryTests {
         let client = shell.client
         try await client.call(Endpoints.recoverCluster, body: RecoverClusterRequest(location: "/run/nas"))
         try await requireEventually(within: 90, every: 20, "The second VM was never seen incomplete.") {
-            try await client.machines().contains { $0.machine.name.rawValue == "web" && $0.machine.isIncomplete == true }
+            try await client.machines().contains { $0.machine.name.rawValue == "web" && $0.machine.isIncomplete }
         }
         for node in shell.lab.nodes { try await node.powerOff() }
         for node in shell.lab.nodes { try await node.powerOn() }

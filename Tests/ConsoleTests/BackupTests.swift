@@ -254,7 +254,7 @@ extension ConsoleTests {
             try await requireEventually(within: 60, "The restored VM is missing or incomplete.") {
                 guard let restored = try await client.machines().first(where: { $0.machine.name == name }) else { return false }
                 let isRestoring = try await client.tasks().contains { $0.subject == name.rawValue && $0.outcome == nil }
-                return !isRestoring && restored.machine.isIncomplete != true && restored.state == .stopped
+                return !isRestoring && !restored.machine.isIncomplete && restored.state == .stopped
             }
             try await browser.wait(until: "the console shows the VM list", "location.hash === '#/machines'")
             #expect(try await client.machine(name).machine.definition.interfaces.map(\.network) == [RestoredCopy.network.name])

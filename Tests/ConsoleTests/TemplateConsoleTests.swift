@@ -71,7 +71,7 @@ extension ConsoleTests {
             try await browser.click(.checkbox, "Create as a template")
             try await browser.click(.button, "Create VM")
             _ = try await eventually(within: 300) {
-                try await client.machines().contains { $0.machine.name == name && $0.machine.isIncomplete != true }
+                try await client.machines().contains { $0.machine.name == name && !$0.machine.isIncomplete }
             }
             try await browser.see(row: "debian", "Template")
             try await stage.visit("machines/debian")

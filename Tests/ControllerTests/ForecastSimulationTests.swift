@@ -62,7 +62,7 @@ struct ForecastSimulationTests {
 
         var after = try await SimulatedFailover(cluster) { if defect == .placementIgnoresConditions { $0.condition = nil } }.powerOff(
             victim)
-        var errors = forecast.isQuorumUnknown == true || forecast.hasQuorum == (after != nil) ? [] : [forecast.summary]
+        var errors = forecast.isQuorumUnknown || forecast.hasQuorum == (after != nil) ? [] : [forecast.summary]
         for vm in forecast.machines {
             var (node, impairment): (NodeName?, VMForecast.Cause?) = (nil, nil)
             if let actual = after?.state.machines[vm.name], after?.start(actual) == true {

@@ -161,7 +161,7 @@ struct ForecastLabTests {
 
     private func compare(_ forecast: FailureForecast, seenFrom observer: NodeName, in stage: ClusterStage) async throws {
         // The only unknown forecast is that of the isolated node, which takes over.
-        let hasQuorum = forecast.hasQuorum || forecast.isQuorumUnknown == true
+        let hasQuorum = forecast.hasQuorum || forecast.isQuorumUnknown
         let expected = forecast.machines.map { $0.outcome == .unknown ? observer : $0.destination }
         try await stage.wait(until: "quorum is as predicted", of: [observer]) { seen in
             seen[observer].map { ClusterStage.sees($0).isDisjoint(with: forecast.failedNodes) && $0.isOpen == hasQuorum } ?? false

@@ -169,7 +169,7 @@ struct NFSVolumeTests {
 
     private func requirePreciseWatchdog(_ client: NodeClient) async throws {
         try await requireEventually(within: 90, every: 500) {
-            try await client.call(Endpoints.fencing).nodes.contains { $0.isWatchdogPrecise == true }
+            try await client.call(Endpoints.fencing).nodes.contains { $0.isWatchdogPrecise }
         }
     }
 

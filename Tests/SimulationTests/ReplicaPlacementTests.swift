@@ -221,7 +221,7 @@ struct ReplicaPlacementTests {
         #expect(!isSelected())
         entry.replication?.isFailoverRepeatable = true
         #expect(isSelected())
-        entry.replication?.isFailoverRepeatable = nil
+        entry.replication?.isFailoverRepeatable = false
         entry.uncommittedFailover = UncommittedFailover(restoring: UUID())
         #expect(isSelected(peer: .superseded))
         #expect(!isSelected(peer: .replica))

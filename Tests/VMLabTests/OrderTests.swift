@@ -67,7 +67,7 @@ struct OrderTests {
         let client = try stage.client(of: ClusterStage.n2).waiting(.seconds(60))
         let definition = Self.definition("twice", mebibytes: 600)
         let first = Task { try await client.createMachine(CreateMachineRequest(definition: definition)) }
-        try await expectEventually(within: 60, every: 5) { try await client.machines().contains { $0.machine.isIncomplete == true } }
+        try await expectEventually(within: 60, every: 5) { try await client.machines().contains { $0.machine.isIncomplete } }
         first.cancel()
         var again = definition
         again.id = UUID()
@@ -89,7 +89,7 @@ struct OrderTests {
         let stage = try await Self.prepare()
         let client = try stage.client(of: ClusterStage.n2).waiting(.seconds(60))
         let order = Task { try await client.createMachine(CreateMachineRequest(definition: Self.definition("half", mebibytes: 900))) }
-        try await expectEventually(within: 60, every: 5) { try await client.machines().contains { $0.machine.isIncomplete == true } }
+        try await expectEventually(within: 60, every: 5) { try await client.machines().contains { $0.machine.isIncomplete } }
         try await stage.powerOff([ClusterStage.n2])
         await #expect(throws: APIError.self) { try await order.value }
         try await stage.powerOn([ClusterStage.n2])

@@ -33,7 +33,7 @@ public struct DeletedMachineStatus: Hashable, Described {
     /// Total size of the VM's disks.
     public var byteCount: UInt64
     /// True if these are the previous disks of a VM that was restored in place.
-    public var isReplacedByRestore: Bool?
+    @OmittedIfFalse public var isReplacedByRestore = false
     /// End of the retention period. Until then, only a request that names the VM purges it.
     public var keptUntil: Date?
     /// True if the retention period has ended. Apus then purges the VM when it needs the space.

@@ -12,7 +12,7 @@ public enum ManifestWriter {
                 ConfigurationFile(name: "\(kind.collection)/\($0.nameText).yaml", text: yaml(of: $0))
             }
         }
-        let vms = inventory.vms.filter { $0.machine.isIncomplete != true && !$0.isManagedByReplication }.map { vm in
+        let vms = inventory.vms.filter { !$0.machine.isIncomplete && !$0.isManagedByReplication }.map { vm in
             let text = yaml(of: vm.latestDefinition) + yaml(of: vm.policy ?? MachinePolicy())
             return ConfigurationFile(name: "vms/\(vm.machine.name).yaml", text: text, tags: vm.latestDefinition.tags)
         }

@@ -39,7 +39,7 @@ extension MonitoringService {
             job.report(
                 JobProgress(
                     step: "Updating \(state.name(of: host)), \(update.nodes.count - 1) more to follow",
-                    fraction: update.isForSome == true ? nil : max(1 - Double(update.nodes.count) / Double(state.nodes.count), 0)))
+                    fraction: update.isForSome ? nil : max(1 - Double(update.nodes.count) / Double(state.nodes.count), 0)))
             return false
         }
         guard isComplete else { throw CancellationError() }

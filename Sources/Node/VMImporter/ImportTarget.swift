@@ -41,7 +41,7 @@ struct ImportTarget: MachinePart {
     /// Compares the log with the reservation of this node.
     func condition() async throws(APIError) -> ImportLife.Target {
         guard let entry = try await entry() else { return .absent }
-        guard entry.machine.isIncomplete == true else { return .complete }
+        guard entry.machine.isIncomplete else { return .complete }
         guard entry.owner == registry.nodeID, entry.name == name else { return .foreign }
         let reservation = await tools.handle(of: name)?.stored.importing
         return reservation == ImportReservation(id: importID, epoch: entry.epoch) ? .reserved : .partial
@@ -109,7 +109,7 @@ struct ImportTarget: MachinePart {
         if try await condition() == .reserved, let machine = try await entry()?.machine {
             try await toItsEnd { () async throws in try await registry.complete(machine, requestedBy: requester) }
         }
-        guard let entry = try await entry(), entry.machine.isIncomplete != true else {
+        guard let entry = try await entry(), !entry.machine.isIncomplete else {
             throw error(.busy, "\(name) is not complete in the cluster configuration yet.")
         }
         if let vm = tools.handle(of: name) { try await Self.adopt(entry.machine, vm) }

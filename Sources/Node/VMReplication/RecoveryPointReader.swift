@@ -14,7 +14,7 @@ actor RecoveryPointReader {
 
     /// Returns the points, oldest first.
     func points(of vm: ClusterMachine, until deadline: ContinuousClock.Instant) async throws(APIError) -> [RecoveryPoint] {
-        guard vm.machine.isIncomplete != true else { return [] }
+        guard !vm.machine.isIncomplete else { return [] }
         let id = vm.machine.definition.id
         let task = reads[id] ?? Task { await read(id) }
         reads[id] = task

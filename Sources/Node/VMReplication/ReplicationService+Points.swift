@@ -34,7 +34,7 @@ extension ReplicationService {
     private func points(of name: VMName) async throws -> [RecoveryPoint] {
         let state = try await memberView().state
         var local: [RecoveryPoint] = []
-        if let vm = state.machines[name], vm.machine.hasJournal == true {
+        if let vm = state.machines[name], vm.machine.hasJournal {
             if let owner = try ownerClient(state.nodes[vm.owner]?.name, in: state) {
                 return try await owner.call(Endpoints.recoveryPoints, name)
             }

@@ -41,7 +41,7 @@ extension ReplicationService {
         let site = request.site.flatMap { state.sites?.peers[$0] }
         if let name = request.site, site == nil { throw error(.notFound, "There is no paired site \(name). See: apus site list") }
         let selected = try request.selection.resolve(in: state) { vm in
-            vm.replication.map { $0.role == .primary && $0.settings.isTemporary != true } ?? (vm.machine.isIncomplete != true)
+            vm.replication.map { $0.role == .primary && $0.settings.isTemporary != true } ?? !vm.machine.isIncomplete
         }
         let ids = selected.map(\.machine.definition.id)
         let keys: [SettingsKey] =

@@ -20,7 +20,7 @@ package struct ImportReservation: Codable, Hashable, Sendable {
             // Only the log may have the last extents of a thin disk. The removal in the background needs them too.
             if destroys { try await vm.refreshStored() }
             try vm.update { $0.importing = nil }
-            if destroys, vm.stored.machine.isIncomplete == true { try await Deletion.destroy(vm) }
+            if destroys, vm.stored.machine.isIncomplete { try await Deletion.destroy(vm) }
         }
     }
 }

@@ -5,7 +5,7 @@ import Foundation
 extension Planner {
     mutating func checkAvailability(of vm: VMStatus, _ source: DocumentSource?) {
         let name = vm.machine.name
-        if vm.machine.isIncomplete == true {
+        if vm.machine.isIncomplete {
             reject(source, "", "\(name) is being created or deleted. Try again later. See: apus vm show \(name)")
         } else if vm.state == .unknown {
             reject(source, "", "The state of \(name) is unknown. Try again when its node responds. See: apus vm show \(name)")

@@ -84,7 +84,7 @@ public struct WatchdogStorm {
             joinedAt: WallTime(milliseconds: 0),
             certificate: CertificateFacts(serial: "", fingerprint: "", notAfter: WallTime(milliseconds: 0)))
         node.watchdogSeconds = seconds
-        node.isWatchdogPrecise = isPrecise || defect == .shortWaitForEarlierRelease ? true : nil
+        node.isWatchdogPrecise = isPrecise || defect == .shortWaitForEarlierRelease
         let cutAt = .seconds(2) + duration(upTo: .seconds(2))
         let lostAt = cutAt + .seconds(2)
         // An isolated node is fenced much later than its loss.

@@ -41,8 +41,8 @@ struct FencingAttemptTests {
     }
 
     @Test(
-        "A watchdog has reset its node after the lease and two timeouts, or one if it is precise", arguments: [(nil, 24.2), (true, 13.2)])
-    func watchdog(isPrecise: Bool?, seconds: Double) throws {
+        "A watchdog has reset its node after the lease and two timeouts, or one if it is precise", arguments: [(false, 24.2), (true, 13.2)])
+    func watchdog(isPrecise: Bool, seconds: Double) throws {
         var node = try #require(StateFixture.cluster(nodes: 3).nodes.values.first)
         #expect(node.resetByWatchdog(after: .seconds(1_000)) == .failed("The node has no watchdog."))
         node.watchdogSeconds = 10

@@ -192,6 +192,6 @@ struct FaultToleranceRulesTests {
         }
         let (single, double) = (forecast([cluster.one]), forecast([cluster.one, cluster.two]))
         #expect(single?.keepsMemory == true)
-        #expect(double?.destination?.rawValue == "node3" && double?.keepsMemory == nil)
+        #expect(double?.destination?.rawValue == "node3" && double?.keepsMemory == false)
     }
 }

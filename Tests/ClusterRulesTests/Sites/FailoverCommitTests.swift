@@ -127,7 +127,7 @@ import Testing
     func restoredFailover() throws {
         var site = try Self.site(after: [.failOver(generation: 1)])
         let name = try #require(site.state.machine(withID: TwoSiteWorld.vm)).name
-        site.state.machines[name]?.machine.hasJournal = nil
+        site.state.machines[name]?.machine.hasJournal = false
         #expect(throws: CommandRejection.self) { try site.commit(.restoreFailover(point: Self.new)) }
         site.state.machines[name]?.machine.hasJournal = true
         try site.commit(.restoreFailover(point: Self.new))

@@ -243,7 +243,7 @@ extension TwoSiteWorld {
             (machine.definition, machine.isIncomplete) = (definition, true)
             try log(.addMachine(machine: machine, owner: StateFixture.id(1), epoch: 1), at: here)
             if let role { try log(.changeReplication(vm: definition.id, change: role), at: here) }
-            machine.isIncomplete = nil
+            machine.isIncomplete = false
             try log(.changeMachine(machine: machine), at: here)
         }
 

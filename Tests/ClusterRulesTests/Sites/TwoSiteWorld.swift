@@ -50,12 +50,12 @@ struct TwoSiteWorld {
         (site.state.level, site.state.history, site.state.sites) = (15, [], SiteSettings())
         site.state.sites?.peers[peer.name] = peer
         var machine = StateFixture.machine("web")
-        machine.isIncomplete = isReplica ? true : nil
+        machine.isIncomplete = isReplica
         try apply(.addMachine(machine: machine, owner: StateFixture.id(1), epoch: 1), at: StateFixture.place(), to: &site.state)
         let settings = ReplicationSettings()
         try site.commit(
             isReplica ? .createReplica(site: peer.id, generation: 1, settings: settings) : .configure(site: peer.id, settings: settings))
-        site.state.machines[machine.name]?.machine.isIncomplete = nil
+        site.state.machines[machine.name]?.machine.isIncomplete = false
         return site
     }
 

@@ -15,7 +15,7 @@ struct ClusterShutdownTests {
             let nodes = state.nodes.keys.sorted()
             if Bool.random(using: &random) {
                 state.update = ClusterUpdate(
-                    id: UUID(), nodes: nodes, packages: nil, release: nil, isForSome: nil, beganAt: WallTime(milliseconds: 1))
+                    id: UUID(), nodes: nodes, packages: nil, release: nil, beganAt: WallTime(milliseconds: 1))
             }
             let paused = nodes.filter { _ in Bool.random(using: &random) }
             for node in paused {

@@ -105,7 +105,7 @@ struct DiscardTests {
                 ]
             let before = state
             do { try run([choices[random.below(choices.count)]], &state) } catch { try #require(state == before) }
-            let users = (state.leases ?? []).filter { $0.isDiscard != true }.flatMap(\.extents)
+            let users = (state.leases ?? []).filter { !$0.isDiscard }.flatMap(\.extents)
             let used = state.room(on: disk, besides: nil).extents.map(\.extent) + users
             let discards = state.discardLeases(on: disk).flatMap(\.extents)
             try #require(discards.excluding(used) == discards.merged, "seed \(seed)")

@@ -178,7 +178,7 @@ enum EventFixture {
     private static var updates: [ClusterCommand] {
         let all = [n1, n2, n3, n4]
         func begin(_ nodes: [NodeID], release: String?) -> ClusterCommand {
-            let isForSome = nodes == all ? nil : true
+            let isForSome = nodes != all
             return .beginUpdate(
                 update: ClusterUpdate(
                     id: StateFixture.uuid(31), nodes: nodes, packages: nil, release: release, isForSome: isForSome, beganAt: time))

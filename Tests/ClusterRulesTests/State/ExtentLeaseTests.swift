@@ -22,7 +22,7 @@ struct ExtentLeaseTests {
 
     private func vm(_ number: Int, at place: Int, isIncomplete: Bool = true) -> VirtualMachine {
         var vm = StateFixture.machine("vm\(number)", number: number)
-        (vm.extents["root"], vm.isIncomplete) = (extent(place), isIncomplete ? true : nil)
+        (vm.extents["root"], vm.isIncomplete) = (extent(place), isIncomplete)
         return vm
     }
 

@@ -42,7 +42,7 @@ struct FencingStateTests {
             try apply(precise, at: StateFixture.place(), to: &state)
             #expect(state.nodes[node]?.isWatchdogPrecise == true)
             for command in commands { try apply(command, at: StateFixture.place(), to: &state) }
-            #expect(state.nodes[node]?.isWatchdogPrecise == nil)
+            #expect(state.nodes[node]?.isWatchdogPrecise == false)
         }
     }
 

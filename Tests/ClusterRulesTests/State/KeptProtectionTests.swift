@@ -93,7 +93,7 @@ struct KeptProtectionTests {
         state.level = .init(level)
         let staging = try add(other, number: 9)
         try run(inPlaceRestore(from: staging))
-        #expect(state.deletedMachines?.map(\.isReplacedByRestore) == [level == 23 ? true : nil])
+        #expect(state.deletedMachines?.map(\.isReplacedByRestore) == [level == 23])
     }
 
     @Test("A VM is not encrypted while its replaced disks are unencrypted", arguments: [25, 26])
@@ -173,7 +173,7 @@ struct KeptProtectionTests {
 
     @Test("A VM with the UUID of a purged one awaits its first copy until the other site accepts it")
     mutating func firstCopy() throws {
-        #expect(state.machines[web]?.awaitsFirstCopy == nil)
+        #expect(state.machines[web]?.awaitsFirstCopy == false)
         state.level = ClusterState.recoveryLevel
         let former = ProtectionSettings(of: id, in: state)
         try run(.removeMachine(machine: web, epoch: 1))
@@ -185,7 +185,7 @@ struct KeptProtectionTests {
         try run(remove, .shelveMachine(machine: web, epoch: 1), .restoreMachine(id: id, name: web, owner: StateFixture.id(1)), add)
         #expect(state.machines[web]?.awaitsFirstCopy == true)
         try run(.changeReplication(vm: id, change: .beginFirstCopy), add, remove, add)
-        #expect(state.machines[web]?.awaitsFirstCopy == nil)
+        #expect(state.machines[web]?.awaitsFirstCopy == false)
     }
 
     @Test("A copy gets no settings and names them")

@@ -22,7 +22,7 @@ struct MachineRoomTests {
     }
     private func complete(_ machine: VirtualMachine, in state: inout ClusterState) throws {
         var machine = machine
-        machine.isIncomplete = nil
+        machine.isIncomplete = false
         try apply(.changeMachine(machine: machine), at: StateFixture.place(3), to: &state)
     }
 
@@ -83,7 +83,7 @@ struct MachineRoomTests {
         var state = try StateFixture.cluster(nodes: 2)
         for (name, number) in [("a", 1), ("b", 2)] {
             var machine = Self.machine(name, number, at: 17)
-            machine.isIncomplete = nil
+            machine.isIncomplete = false
             try add(machine, to: &state)
         }
         let (a, b) = (VMName(unchecked: "a"), VMName(unchecked: "b"))

@@ -117,7 +117,7 @@ actor MemoryHosts: ClusterNodes, FencingDevices, StorageHeartbeats {
 
     func hostUpdate(of node: NodeName) async -> HostUpdate {
         var host = HostUpdate(update: await log.state.update?.id, phase: faults.hostPhase)
-        host.isQEMUOnly = faults.isQEMUOnly ? true : nil
+        host.isQEMUOnly = faults.isQEMUOnly
         host.dueQEMUVersion = faults.dueQEMUVersion
         return host
     }

@@ -46,7 +46,7 @@ struct StandbyPlacementTests {
         #expect(Set(standbys.values.map(\.node)).count > 1)
 
         let forecast = state.forecast(failureOf: [failed], facts: facts, at: now)
-        #expect(forecast.machines.filter { $0.keepsMemory == true }.map(\.name) == Array(names))
+        #expect(forecast.machines.filter { $0.keepsMemory }.map(\.name) == Array(names))
         state.nodes[failed]?.presence = .fenced
         let owners = NewOwners(of: FailoverDuties(in: state, at: now).orphans, in: state, on: state.destinations(among: facts))
         for change in owners.changes.joined() { try commit(.changeOwner(change: change)) }

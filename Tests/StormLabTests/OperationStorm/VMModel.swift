@@ -101,7 +101,7 @@ final class VMModel: CustomStringConvertible {
     /// Returns why a status cannot be the result of this round, or nil if it can.
     func problem(with new: VMStatus) -> String? {
         let machine = new.machine
-        if machine.isIncomplete == true { return "is incomplete" }
+        if machine.isIncomplete { return "is incomplete" }
         if machine.moves != nil { return "has an unfinished disk move" }
         if machine.erasure != nil { return "has an unfinished erasure" }
         if machine.origin != nil { return "has an unfinished restore" }

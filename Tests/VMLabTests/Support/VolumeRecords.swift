@@ -53,7 +53,7 @@ extension ClusterStage {
             let lines = [machines, theirs].map { $0.map { "\($0.machine.name) \($0.state) \($0.owner?.rawValue ?? "-") \($0.epoch)" } }
             if lines[0] != lines[1] { found.append("\(nodes[0]) says \(lines[0]), \(node) \(lines[1])") }
         }
-        for machine in machines where machine.machine.isIncomplete == true {
+        for machine in machines where machine.machine.isIncomplete {
             found.append("\(machine.machine.name) is incomplete: \(machine.note ?? "")")
         }
 

@@ -24,7 +24,7 @@ public struct FencingReport: Hashable, Described {
         /// Seconds without quorum after which the node's watchdog resets it. Absent if the watchdog is disabled.
         public var watchdogSeconds: Int?
         /// True if the watchdog is precise, so that a fence waits for one timeout instead of two.
-        public var isWatchdogPrecise: Bool?
+        @OmittedIfFalse public var isWatchdogPrecise = false
         public init(name: NodeName, agent: String?, options: [String: String], hasPassword: Bool, watchdogSeconds: Int? = nil) {
             self.name = name
             self.agent = agent

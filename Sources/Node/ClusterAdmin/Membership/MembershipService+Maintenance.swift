@@ -109,7 +109,7 @@ extension MembershipService {
         let nodes = chosen.sorted { ($0 == own ? 1 : 0, $0) < ($1 == own ? 1 : 0, $1) }
         var update = ClusterUpdate(
             id: UUID(), nodes: nodes, packages: request.packages, release: request.release,
-            isForSome: nodes.count < state.nodes.count ? true : nil, beganAt: WallTime(Date()))
+            isForSome: nodes.count < state.nodes.count, beganAt: WallTime(Date()))
         if request.restartsVMs == true { update.restartsVMs = true }
         try await context.engine.propose(.beginUpdate(update: update), requestedBy: requester)
         return Self.status(try await openState(), since: state.lastEventID)

@@ -24,7 +24,7 @@ extension MembershipService {
         let (result, forecast, facts) = await protection.recent(in: state)
         report.protection = result
         // The votes alone do not show that a node has lost the witness or cannot store the configuration.
-        if forecast.nodes.contains(where: { !$1.hasQuorum && $1.isQuorumUnknown != true && !quorum.fatal.contains(.node($0)) }),
+        if forecast.nodes.contains(where: { !$1.hasQuorum && !$1.isQuorumUnknown && !quorum.fatal.contains(.node($0)) }),
             state.nodes.values.count(where: { $0.presence == .up }) > 1, let problem = result.problems.first(where: { $0.kind == .quorum })
         {
             report.tolerance = problem.message

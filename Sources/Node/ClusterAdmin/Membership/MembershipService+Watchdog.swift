@@ -14,7 +14,7 @@ extension MembershipService {
         guard context.engineRuns, let member, let own = state.nodes[member.nodeID], own.presence == .up else { return }
         let isMistaken = watchdog.isMistaken(as: own.id)
         // A new process feeds the watchdog when it opens the device, so the other nodes must stop relying on a precise one first.
-        if !isMistaken, own.isWatchdogPrecise != true {
+        if !isMistaken, !own.isWatchdogPrecise {
             do {
                 try watchdog.start(as: own.id)
                 watchdogProblem = nil
@@ -24,9 +24,10 @@ extension MembershipService {
             }
         }
         let seconds = isMistaken ? nil : watchdog.armedSeconds
-        let isPrecise = seconds != nil && watchdog.isPrecise ? true : nil
+        let isPrecise = seconds != nil && watchdog.isPrecise
         if own.watchdogSeconds != seconds || own.isWatchdogPrecise != isPrecise {
-            let outcome = await context.engine.submit(.setWatchdog(node: own.id, seconds: seconds, isPrecise: isPrecise), requestedBy: nil).outcome
+            let command = ClusterCommand.setWatchdog(node: own.id, seconds: seconds, isPrecise: isPrecise ? true : nil)
+            let outcome = await context.engine.submit(command, requestedBy: nil).outcome
             guard case .applied = outcome else { return }
             logger.notice(
                 "recorded the watchdog state in the cluster configuration",

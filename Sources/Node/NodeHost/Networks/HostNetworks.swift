@@ -169,7 +169,7 @@ package actor HostNetworks {
         var all = Self.reach(look.ways, look.problems)
         let unlinked = Set(look.ways.values.map(\.bridge)).filter(HostFacts.hasLostUplink)
         for (network, way) in look.ways {
-            all[network.rawValue]?.isUnlinked = unlinked.contains(way.bridge) ? true : nil
+            all[network.rawValue]?.isUnlinked = unlinked.contains(way.bridge)
             all[network.rawValue]?.bytesPerSecond = taps.values.reduce(0) { $1.network == network ? $0 + $1.bytesPerSecond : $0 }
         }
         for network in look.wishes.networks {

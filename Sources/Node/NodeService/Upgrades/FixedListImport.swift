@@ -58,7 +58,7 @@ struct FixedListImport: NodeComponent {
             try await requireExtents(of: machine, in: state)
             let owner = state.node(named: record.owner)?.id ?? own
             var commands = [ClusterCommand.addMachine(machine: machine, owner: owner, epoch: record.epoch + RestorePlan.epochStep)]
-            if stored.shouldRun, machine.isIncomplete != true { commands.append(.startMachine(machine: machine.name)) }
+            if stored.shouldRun, !machine.isIncomplete { commands.append(.startMachine(machine: machine.name)) }
             try await registry.settle(commands, if: [], requestedBy: "the conversion of the fixed list of nodes") { $0.storedVM(id) != nil }
             logger.notice("added a VM of the former fixed list of nodes", metadata: ["vm": "\(machine.name)"])
         }
@@ -77,7 +77,7 @@ struct FixedListImport: NodeComponent {
     /// The partition tables must list exactly the extents of the file. The cluster deletes an incomplete VM, which can lack some.
     private func requireExtents(of machine: VirtualMachine, in state: ClusterState) async throws {
         guard !state.isRoomTaken(of: machine) else { throw error(.refused, "Another VM of the cluster uses its disk space.") }
-        guard machine.isIncomplete != true else { return }
+        guard !machine.isIncomplete else { return }
         let names = Set(machine.namedExtents.map(\.name))
         let listed = try await storage.inventory().filter { machine.disks.contains($0.id) }.flatMap(\.extents)
         guard Set(listed.filter { names.contains($0.name) }) == Set(machine.namedExtents) else {

@@ -14,7 +14,7 @@ extension StorageComponent {
 
     /// Whether the space for the UEFI variables of a VM contains its variable store. An interrupted change can leave old data there.
     package nonisolated func hasVariableStore(_ machine: VirtualMachine) async throws -> Bool {
-        guard machine.needsInitialVariables != true else { return false }
+        guard !machine.needsInitialVariables else { return false }
         // A change by a release before 0.5.0 has not set that field, so the content is checked too.
         guard machine.firmwareVariables != nil, try await !storage.lacksHeader(machine.location(of: VirtualMachine.firmwareVariablesName)),
             let bytes = try await openFirmwareVariables(of: machine)

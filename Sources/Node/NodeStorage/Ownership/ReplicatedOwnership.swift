@@ -303,7 +303,7 @@ package struct ReplicatedOwnership: MachineRegistry {
 
     package func complete(_ machine: VirtualMachine, requestedBy: String) async throws {
         var machine = machine
-        machine.isIncomplete = nil
+        machine.isIncomplete = false
         try await Job.completing(Endpoints.createMachine.description, subject: machine.name) {
             try await settle(.changeMachine(machine: machine), requestedBy: requestedBy) { [machine] in
                 $0.machines[machine.name]?.machine == machine

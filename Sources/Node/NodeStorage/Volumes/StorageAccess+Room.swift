@@ -125,7 +125,7 @@ extension StorageAccess {
             }
             return volume
         }
-        let draining = Set(known.filter { $0.value.isDraining == true }.keys)
+        let draining = Set(known.filter { $0.value.isDraining }.keys)
         let hasOtherPaths = connections.count > 1 && !labels.isEmpty
         func best(_ links: [PathConnection.Link]) -> DiskID? {
             Self.roomiest(links.flatMap(\.inventory.statuses), among: own.subtracting(draining))

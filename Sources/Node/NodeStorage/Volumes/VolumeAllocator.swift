@@ -71,7 +71,7 @@ package struct VolumeAllocator: NodeComponent {
             return
         }
         if let inLog = await registry.state?.machines[machine.name]?.machine, inLog.definition.id == machine.definition.id,
-            inLog.isIncomplete != true
+            !inLog.isIncomplete
         {
             throw error(.refused, "\(machine.name) still has space allocated. Delete it with: apus vm delete \(machine.name)")
         }
@@ -127,7 +127,7 @@ package struct VolumeAllocator: NodeComponent {
         guard deleted.isEmpty else {
             throw error(.refused, "\(id) contains deleted VMs: \(abbreviatedList(deleted)). Purge them first with: apus vm purge NAME")
         }
-        if let lease = await registry.awaitRelease(of: state.leases(on: id).filter { $0.isDiscard != true }).first {
+        if let lease = await registry.awaitRelease(of: state.leases(on: id).filter { !$0.isDiscard }).first {
             throw error(
                 .refused, "\(state.name(of: lease.node)) is still using \(id). Wait for its operation, or start that node if it is down.")
         }

@@ -33,7 +33,7 @@ extension ClusterRestoration {
         if try await state().machines.isEmpty { try await restoreSettings() }
         let (found, unreadable) = try await catalog.allBackups(in: try await state())
         var (failures, lacking) = (unreadable.map(\.message), [String]())
-        for former in backup.machines.sorted(by: { ($0.rank, $0.name) < ($1.rank, $1.name) }) where former.machine.isIncomplete != true {
+        for former in backup.machines.sorted(by: { ($0.rank, $0.name) < ($1.rank, $1.name) }) where !former.machine.isIncomplete {
             // Backups by another cluster, such as a drill, are the last resort.
             let all = found.filter { $0.backup.machineID == former.machine.definition.id }
             let own = all.filter { $0.backup.cluster == backup.cluster.id } + all.filter { $0.backup.cluster != backup.cluster.id }

@@ -150,7 +150,7 @@ package struct ClusterRestoration: Sendable {
                 change: .restore(
                     machine: restored, owner: owner, epoch: machine.epoch, replication: replication, demotions: machine.demotions))
         }
-        if let failover = machine.uncommittedFailover, restored.hasJournal == true {
+        if let failover = machine.uncommittedFailover, restored.hasJournal {
             // In one entry, because the owner frees the journal of a VM that has no uncommitted failover.
             command = .transaction(
                 commands: [command, .changeReplication(vm: id, change: .restoreFailover(point: failover.point))], preconditions: [])

@@ -78,7 +78,7 @@ struct JournalMaintenance: SitePart {
     }
 
     private static func isAllowed(_ entry: ClusterMachine) -> Bool {
-        entry.machine.isIncomplete != true && entry.machine.moves == nil && entry.replication?.move == nil
+        !entry.machine.isIncomplete && entry.machine.moves == nil && entry.replication?.move == nil
             && entry.uncommittedFailover == nil
     }
 
@@ -117,7 +117,7 @@ struct JournalMaintenance: SitePart {
         switch work {
         case .dropOutdatedPoints: _ = try await disks.withJournal { try await $0.detach() }
         case .copyPinnedPoints: _ = try await disks.withStore { try await $0.copyPinnedPoints(pausingIf: shouldPause) }
-        case .freeJournal: try await free(on: disks) { $0.hasJournal = nil }
+        case .freeJournal: try await free(on: disks) { $0.hasJournal = false }
         case .freeDisks(let names, let forgotten):
             try await disks.withJournal { try await $0.forgetRetiredDisks(forgotten) }
             try await free(on: disks) { machine in

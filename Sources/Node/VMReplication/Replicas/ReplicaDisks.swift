@@ -26,7 +26,7 @@ struct ReplicaDisks: SitePart {
     func entry() async throws(APIError) -> ClusterMachine {
         let (state, id) = (try await currentState(), verified.machine.definition.id)
         let named = state.machines[verified.name]
-        guard let entry = named?.machine.definition.id == id ? named : state.machine(withID: id), entry.machine.isIncomplete != true,
+        guard let entry = named?.machine.definition.id == id ? named : state.machine(withID: id), !entry.machine.isIncomplete,
             entry.owner == verified.owner, entry.epoch == verified.epoch, entry.isStandby == verified.isStandby,
             entry.demotions == verified.demotions
         else { throw error(.refused, "The replica \(verified.name) was reassigned, promoted or deleted. See: apus replica list") }

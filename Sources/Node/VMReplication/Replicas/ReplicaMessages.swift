@@ -16,7 +16,7 @@ struct ReplicaOffer: Sendable, Codable {
     /// The node that must own the replica; nil for any.
     var node: NodeName?
     /// See ``ClusterMachine/awaitsFirstCopy``.
-    var isFirstCopy: Bool?
+    @OmittedIfFalse var isFirstCopy = false
     /// The firewall rule sets that select the VM by a tag.
     var ruleSets: [RuleSetName]
     /// True if the VM is stopped on purpose, and not by a failure or a shutdown of its node or cluster.

@@ -32,7 +32,7 @@ struct ReplicaSetup: SitePart {
             try await create(with: maker, in: state)
             return nil
         }
-        guard entry.machine.isIncomplete != true else {
+        guard !entry.machine.isIncomplete else {
             throw error(.busy, "The replica of \(offer.definition.name) is being created or deleted. Try again in a moment.")
         }
         try ReplicaAdmission.check(entry, from: site, generation: offer.generation)
@@ -50,7 +50,7 @@ struct ReplicaSetup: SitePart {
         let (entry, state) = (try await disks.entry(), try await currentState())
         try ReplicaAdmission.check(entry, from: site, generation: offer.generation)
         try ReplicaAdmission.check(offer.settings, for: entry)
-        if offer.isFirstCopy == true {
+        if offer.isFirstCopy {
             let points = try await replicas.storedPoints(of: entry)
             guard points.isEmpty, entry.demotions == nil else { throw ReplicaRejection.earlierReplica(entry.name) }
         }
@@ -159,7 +159,7 @@ struct ReplicaSetup: SitePart {
     /// A deleted VM still holds the UUID.
     private func purgeDeletedCopy(in state: ClusterState) async throws {
         guard let deleted = try ReplicaAdmission.replaceableCopy(of: id, from: site, in: state) else { return }
-        if deleted.isDiscarded != true, deleted.isReplaceable != true, deleted.machine.hasJournal == true {
+        if !deleted.isDiscarded, !deleted.isReplaceable, deleted.machine.hasJournal {
             let journal = deleted.machine.location(of: VirtualMachine.journalName)
             let points = try await RecoveryPointStore.summary(of: storage.content(of: journal)).points
             if points.contains(where: \.isPinned) { throw ReplicaAdmission.rejection(keeping: deleted, for: site) }

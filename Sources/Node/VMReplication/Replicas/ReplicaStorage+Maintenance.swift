@@ -20,7 +20,7 @@ extension ReplicaStorage {
     private func maintainJournals() async {
         for await _ in ticks(every: .seconds(2)) {
             guard gate.mayStart, let own = registry.nodeID, let state = await registry.state else { continue }
-            for entry in state.machines.values where entry.owner == own && entry.machine.hasJournal == true && !Task.isCancelled {
+            for entry in state.machines.values where entry.owner == own && entry.machine.hasJournal && !Task.isCancelled {
                 let id = entry.machine.definition.id
                 await JournalMaintenance(runtime: runtime, id: id).stepIfDue(entry, access(to: id))
             }
@@ -61,7 +61,7 @@ extension ReplicaStorage {
 
     private func maintain(_ entry: ClusterMachine, in state: ClusterState) async throws {
         let id = entry.machine.definition.id
-        guard entry.machine.isIncomplete != true, let vm = tools.handle(of: entry.name), await !vm.isMigrating else { return }
+        guard !entry.machine.isIncomplete, let vm = tools.handle(of: entry.name), await !vm.isMigrating else { return }
         if state.nodes[entry.owner]?.service != .active {
             // Earlier reassignments of this round have changed the load.
             let current = try await currentState()

@@ -119,7 +119,7 @@ struct ReplicaStorage: SitePart {
     /// Describes the journal of a VM, if it has one. The call does not wait for an upload.
     func journal(of entry: ClusterMachine) async throws -> JournalSummary? {
         if let open = await replicaTable[entry.machine.definition.id]?.openJournal(of: entry) { return open }
-        guard entry.machine.hasJournal == true else { return nil }
+        guard entry.machine.hasJournal else { return nil }
         return try await RecoveryPointStore.summary(of: storage.content(of: entry.machine.location(of: VirtualMachine.journalName)))
     }
 

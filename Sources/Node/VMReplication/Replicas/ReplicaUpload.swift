@@ -82,7 +82,7 @@ final class ReplicaUpload: ComparedReplica {
                         )
                     }
                     upload.state.withLock { ($0.basePoint, $0.checkpoint) = (base, checkpoint) }
-                    if offer.isFirstCopy == true { try await upload.beginFirstCopy(of: offer.definition, environment) }
+                    if offer.isFirstCopy { try await upload.beginFirstCopy(of: offer.definition, environment) }
                     let value = try await upload.receivingReplies(during: body)
                     // All commits are durable, and a promotion may have closed the channel already.
                     try? await channel.send(ReplicaRequest.finish)
@@ -98,7 +98,7 @@ final class ReplicaUpload: ComparedReplica {
     /// Logs that the replica belongs to this VM, before any data is sent.
     private func beginFirstCopy(of vm: VMDefinition, _ environment: NodeEnvironment) async throws {
         try await environment.registry.settle(.changeReplication(vm: vm.id, change: .beginFirstCopy), requestedBy: nil) {
-            $0.machine(withID: vm.id)?.awaitsFirstCopy == nil
+            $0.machine(withID: vm.id)?.awaitsFirstCopy != true
         }
     }
 
@@ -274,7 +274,7 @@ extension ReplicaOffer {
             volume: Self.volume(of: machine, in: state), images: images.compactMapValues(\.digest), isMoving: replication.move != nil,
             node: node, ruleSets: definition.ruleSetNames(in: state.ruleSets ?? [:]))
         // The entry can be older than the previous upload.
-        isFirstCopy = state.machine(withID: definition.id)?.awaitsFirstCopy
+        isFirstCopy = state.machine(withID: definition.id)?.awaitsFirstCopy == true
         isStopped = state.machine(withID: definition.id)?.desired == .stopped ? true : nil
         isBeforeEncryption = definition.isEncrypted == true && machine.encryption == nil ? true : nil
     }

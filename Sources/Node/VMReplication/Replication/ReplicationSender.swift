@@ -154,7 +154,7 @@ actor ReplicationSender {
         guard let tools, let state = await tools.environment.registry.state, state.sites != nil || !jobs.isEmpty else { return }
         let own = tools.environment.registry.nodeID
         var obsolete = Set(jobs.keys)
-        for entry in state.machines.values where entry.owner == own && entry.machine.isIncomplete != true {
+        for entry in state.machines.values where entry.owner == own && !entry.machine.isIncomplete {
             guard let replication = entry.replication, replication.role == .primary else { continue }
             let (id, interval) = (entry.machine.definition.id, Duration.seconds(replication.settings.intervalSeconds))
             func newJob() -> Job {

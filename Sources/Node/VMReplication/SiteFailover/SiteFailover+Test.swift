@@ -7,7 +7,7 @@ import VMRuntime
 /// Test failover: copies of recovery points that run in an isolated network.
 extension SiteFailover {
     func startTest(_ request: SiteFailoverRequest) async throws -> [SiteFailoverResult] {
-        let selected = try await select(request, role: .replica) { request.point != nil && $0.machine.hasJournal == true }
+        let selected = try await select(request, role: .replica) { request.point != nil && $0.machine.hasJournal }
         let state = try await currentState()
         let skipped = selected.compactMap { entry -> SiteFailoverResult? in
             guard request.vms.names == nil, let reason = PeerVerdict(for: entry, report: nil, force: false, in: state).skipReason else {

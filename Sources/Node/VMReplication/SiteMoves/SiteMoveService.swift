@@ -92,7 +92,7 @@ struct SiteMoveService: SitePart, OwnerRouting {
         do {
             try DefinitionRules.check(remote)
             // A replica that is being created has no role yet. The upload waits for the creation, and then repeats this check.
-            if let replica, replica.machine.isIncomplete != true { try ReplicaAdmission.check(replica, from: site.id, generation: .max) }
+            if let replica, !replica.machine.isIncomplete { try ReplicaAdmission.check(replica, from: site.id, generation: .max) }
             let mapping = ReplicaMapping(from: site, in: state, directories: configuration.directories)
             definition = try mapping.definition(for: remote, images: [:], ruleSets: ruleSets)
             if replica == nil {
@@ -113,7 +113,7 @@ struct SiteMoveService: SitePart, OwnerRouting {
         }
         // The replica's owner comes first, and then the node with the most free memory. Quarantined nodes come last.
         func rank(_ node: (key: NodeID, value: NodeFacts)) -> Int {
-            node.value.isQuarantined == true ? .min : node.key == replica?.owner ? .max : node.value.memoryAvailableMiB
+            node.value.isQuarantined ? .min : node.key == replica?.owner ? .max : node.value.memoryAvailableMiB
         }
         let keepHours = replica?.replication?.settings.keepHours ?? 0
         let history = PointRetention.history(among: try await replicas.points(remote.id), keepHours: keepHours)

@@ -10,7 +10,7 @@ package struct StoredMachine: Codable, Hashable, Sendable {
         didSet {
             replicaBaseline?.follow(machine)
             backupBaseline?.follow(machine)
-            if machine.isIncomplete != true { importing = nil }
+            if !machine.isIncomplete { importing = nil }
         }
     }
     /// A cache of the desired state in the log.

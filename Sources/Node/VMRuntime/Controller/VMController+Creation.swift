@@ -35,7 +35,7 @@ extension VMController {
                 try await toItsEnd { [machine = stored.machine] () async throws in
                     try await self.registry.complete(machine, requestedBy: self.requester)
                 }
-                try update { $0.machine.isIncomplete = nil }
+                try update { $0.machine.isIncomplete = false }
             } catch {
                 let cause = translate(error, while: "Creating \(name)")
                 let isCanceledByUser = !isFilled && Job.current?.canceledBy != nil
@@ -77,7 +77,7 @@ extension VMController {
 
     /// Removes what was left of a creation or deletion that broke off.
     func finishIncomplete() async {
-        guard stored.machine.isIncomplete == true, copies.making == nil, stored.importing == nil else { return }
+        guard stored.machine.isIncomplete, copies.making == nil, stored.importing == nil else { return }
         await ifFree(for: .step) {
             let name = name
             do {
@@ -90,7 +90,7 @@ extension VMController {
 
     /// Gives back room of the machine that nothing counts on.
     func tidyRoom(_ inLog: ClusterMachine) async {
-        guard inLog.machine.isIncomplete != true, inLog.withoutLooseRoom != inLog.machine else { return }
+        guard !inLog.machine.isIncomplete, inLog.withoutLooseRoom != inLog.machine else { return }
         // Not beside a copy: that is what it would clear away.
         await ifFree(for: .step) {
             if inLog.machine.moves != nil { return await DiskMove.clearAwayMoves(self) }

@@ -41,7 +41,7 @@ extension VMController {
     func retryThaw(of local: LocalMachine, isRunning: Bool) async {
         do { if isRunning { try await local.retryThaw() } } catch { log("a guest may still be frozen", error, .error) }
         let isPending = await local.isThawPending
-        changeGuestRequests { $0.isThawPending = isPending ? true : nil }
+        changeGuestRequests { $0.isThawPending = isPending }
     }
 
     /// Completes pending device removals after the VM has stopped. The caller holds the lock.

@@ -235,7 +235,7 @@ extension VMController {
         // Deleted by somebody else, and there is nothing of it here.
         let isLoose = !isKnown && local == nil && !stored.shouldRun && stored.incoming == nil && stored.outgoing == nil
         if isLoose { quorum.settledIn = nil }
-        return !isSettled && queue.lock.isFree && !isMigrating && stored.machine.isIncomplete != true
+        return !isSettled && queue.lock.isFree && !isMigrating && !stored.machine.isIncomplete
     }
 
     /// What is to be told of a machine that this node owns: what it is by now, when the configuration says otherwise, and what keeps it from being as it

@@ -26,7 +26,7 @@ extension VMController {
     func reconcile() async {
         if isMovingBetweenSites, siteMove.stage != .copyingDisks { return await growDisksDuringSiteMove() }
         if departure != nil { return await growDisksWhileQueued() }
-        guard stored.machine.isIncomplete != true else { return }
+        guard !stored.machine.isIncomplete else { return }
         if local == nil { await makeWayForRestart() }
         await ifFree(for: .reconcile) { await reconcileLocked() }
     }

@@ -143,7 +143,7 @@ actor VMController: ManagedVM {
             status.guest = guest
             status.guestRequests = guestRequests
             status.hasEnlargedQueues = hasEnlargedQueues ? true : nil
-            status.isSecureBootInactive = isSecureBootInactive ? true : nil
+            status.isSecureBootInactive = isSecureBootInactive
             status.qemu = local?.qemuStatus
             status.generationID = local?.process.generationID
             for feature in features.all { await feature.describe(self, in: &status) }
@@ -229,7 +229,7 @@ actor VMController: ManagedVM {
     enum Due { case running, atRest, unfinished }
     /// Whether it is time to look at it, by whether there is a QEMU, and whether it is a whole machine.
     var due: Due? {
-        if stored.machine.isIncomplete == true { return .unfinished }
+        if stored.machine.isIncomplete { return .unfinished }
         guard since.nextRound <= clock.now, queue.lock.isFree || queue.lock.copy != nil else { return nil }
         return local == nil ? .atRest : .running
     }
@@ -242,7 +242,7 @@ actor VMController: ManagedVM {
         let isBackingUp = !jobs.running(.backup, subject: name.rawValue).isEmpty
         let isBusy = arrival != nil || stored.outgoing != nil || stored.awaitsNode == true || awaitsDependencies || isBackingUp
         let machine = inLog.machine
-        let isComplete = machine.isIncomplete != true && machine.partialSnapshot == nil && inLog.withoutLooseRoom == machine
+        let isComplete = !machine.isIncomplete && machine.partialSnapshot == nil && inLog.withoutLooseRoom == machine
         return isStopped && !isBusy && isComplete && machine.erasure == nil && stored.machine == machine && !Self.hasDueRemovals(inLog)
     }
 
@@ -259,7 +259,7 @@ actor VMController: ManagedVM {
         if !stored.shouldRun { endDependencyWait() }
         await retireArrival()
         await followLog()
-        if stored.machine.isIncomplete == true { return await finishIncomplete() }
+        if stored.machine.isIncomplete { return await finishIncomplete() }
         if stored.siteMove != nil || inLog?.replication?.hasPendingMove == true { await tools.secondSite.recoverMove(of: self) }
         guard let inLog, inLog.owner == registry.nodeID else { return }
         await features.checkpointing.maintainStandby(self, inLog)

@@ -202,7 +202,7 @@ package actor MachineMaker: MachinePart {
         if let same = others.first(where: { $0.name == name }) {
             throw error(
                 .refused,
-                same.isIncomplete == true
+                same.isIncomplete
                     ? "\(name) is already being created or deleted. See: apus vm show \(name)"
                     : "A VM named \(name) already exists. Choose another name.")
         }

@@ -35,7 +35,7 @@ package enum Deletion {
                 try await vm.suspendingReplica { if try await !shelve(vm, mode) { try await destroy(vm) } }
             } catch {
                 let cause = vm.translate(error, while: "Deleting \(vm.name)")
-                guard vm.stored.machine.isIncomplete == true else { throw cause }
+                guard vm.stored.machine.isIncomplete else { throw cause }
                 throw vm.error(
                     cause.code,
                     "\(cause.message) \(vm.name) can no longer be started. The deletion completes automatically as soon as possible.")
@@ -49,7 +49,7 @@ package enum Deletion {
     /// - Returns: false if the VM is incomplete or not in the log.
     private static func shelve(_ vm: isolated some VMHandle, _ mode: Mode) async throws -> Bool {
         let (name, id) = (vm.name, vm.stored.machine.definition.id)
-        guard vm.stored.machine.isIncomplete != true, let state = await vm.registry.state, let inLog = state.machines[name],
+        guard !vm.stored.machine.isIncomplete, let state = await vm.registry.state, let inLog = state.machines[name],
             inLog.machine.definition.id == id
         else { return false }
         var additions: [ClusterCommand] = []

@@ -33,7 +33,7 @@ enum DiskMove {
     /// Moves everything that the VM has on a volume: disks, detached disks, UEFI variables, TPM state and the ownership record.
     static func evacuate(_ vm: isolated some VMHandle, _ volume: DiskID, to destination: String) async throws(APIError) {
         try await withDiskMove(vm) { progress in
-            guard vm.stored.machine.isIncomplete != true else { throw vm.error(.refused, "\(vm.name) is being created or deleted.") }
+            guard !vm.stored.machine.isIncomplete else { throw vm.error(.refused, "\(vm.name) is being created or deleted.") }
             // One disk at a time, so that an interruption does not undo the others.
             for disk in vm.stored.machine.diskNames(on: volume) {
                 if let local = vm.local { await TPMTransfer.settleTPM(vm, local) }

@@ -67,7 +67,7 @@ extension VMHandle {
         get async {
             guard let local else { return nil }
             var requests = stored.guestRequests ?? GuestRequests()
-            requests.isThawPending = await local.isThawPending ? true : nil
+            requests.isThawPending = await local.isThawPending
             return requests.pending(at: clock.wallTime.date)
         }
     }

@@ -251,8 +251,8 @@ package enum Reconfiguration {
             try await vm.writeFirmwareVariables(to: variables, of: wanted)
             try await variables.synchronize()
         }
-        if wanted.firmware == .uefi, larger.needsInitialVariables != nil {
-            larger.needsInitialVariables = nil
+        if wanted.firmware == .uefi, larger.needsInitialVariables {
+            larger.needsInitialVariables = false
             try await vm.commit(larger)
         }
         guard !unzeroed.isEmpty else { return larger }

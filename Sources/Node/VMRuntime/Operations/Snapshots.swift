@@ -20,7 +20,7 @@ package enum Snapshots {
         if let entry = await vm.registry.state?.machines[vm.name], entry.isStandby, entry.replication?.role != .superseded { return [] }
         for _ in 0..<10 {
             let (machine, local) = (vm.stored.machine, vm.local)
-            if machine.isIncomplete == true { return [] }
+            if machine.isIncomplete { return [] }
             let result = await Result { () async throws in try await list(vm) }
             // An operation may have changed or moved the images during the read.
             guard vm.stored.machine == machine, vm.local === local else { continue }
@@ -172,7 +172,7 @@ package enum Snapshots {
 
     /// Removes what broke off, also of a machine that nobody gives orders for.
     static func finishInterrupted(_ vm: isolated some VMHandle) async {
-        guard vm.stored.machine.partialSnapshot != nil, vm.stored.machine.isIncomplete != true, await vm.obstacle(to: .snapshot) == nil
+        guard vm.stored.machine.partialSnapshot != nil, !vm.stored.machine.isIncomplete, await vm.obstacle(to: .snapshot) == nil
         else { return }
         do throws(APIError) {
             try await vm.withOperationLock(for: .snapshot, while: "Removing an incomplete snapshot") {

@@ -39,7 +39,7 @@ struct WhatIfCommand: RemoteCommand {
         case .down: "stays down"
         case .unknown: "unknown"
         case .pauses: "is paused"
-        case .restarts: "\(vm.keepsMemory == true ? "continues" : "restarts") on \(vm.destination?.rawValue ?? "another node")"
+        case .restarts: "\(vm.keepsMemory ? "continues" : "restarts") on \(vm.destination?.rawValue ?? "another node")"
         case .stays: "keeps running"
         case .stopped: "already stopped"
         }

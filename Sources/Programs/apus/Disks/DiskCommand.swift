@@ -75,7 +75,7 @@ struct DiskCommand: AsyncParsableCommand {
             }
             let others = disks.filter { $0.volumeState == .unused && ($0.owner?.isReleased != true || !$0.extents.isEmpty) }
             for advice in others.compactMap(\.takeOverAdvice) { text += "\n\n" + advice }
-            let encrypted = disks.filter { $0.requiresEncryption == true }.map(label)
+            let encrypted = disks.filter { $0.requiresEncryption }.map(label)
             if !encrypted.isEmpty { text += "\n\nVolumes that require encryption: " + encrypted.joined(separator: ", ") }
             let reserved = disks.reduce(0) { $0 + ($1.reservedByteCount ?? 0) }
             if reserved > 0 { text += "\n\nAnother \(Units.bytes(reserved)) are reserved for the failover of replicas." }

@@ -51,7 +51,7 @@ struct ShowDisk: RemoteCommand {
             "Backend:  ": disk.backend?.description ?? "LUN \(disk.lun), \(disk.vendor) \(disk.product)",
             "Monitors: ": disk.backend?.monitors?.joined(separator: " "), "User:     ": disk.backend?.user,
             "Owner:    ": disk.owner.map { $0.isReleased == true ? "none, released by \($0)" : "\($0)" },
-            "Policy:   ": disk.requiresEncryption == true ? "encryption required" : nil,
+            "Policy:   ": disk.requiresEncryption ? "encryption required" : nil,
         ]
         let lines = fields.compactMap { name, value in value.map { name + $0 } }
         try show(disk) { lines.joined(separator: "\n") + (disk.byteCount == 0 ? "" : "\n\n" + DiskCommand.List.extentText([disk])) }

@@ -90,7 +90,7 @@ struct RestoreMachine: RemoteCommand {
             table.add(
                 machine.definition.name.rawValue, Units.time(machine.deletedAt), machine.deletedBy,
                 machine.isExpired == true ? "space is needed" : machine.keptUntil.map(Units.time), Units.bytes(machine.byteCount),
-                machine.definition.id.uuidString.lowercased(), machine.isReplacedByRestore == true ? "Disks replaced by a restore" : nil)
+                machine.definition.id.uuidString.lowercased(), machine.isReplacedByRestore ? "Disks replaced by a restore" : nil)
         }
         return table.text(none: "There are no deleted VMs that can be restored.")
     }

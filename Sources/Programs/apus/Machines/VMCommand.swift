@@ -304,7 +304,7 @@ extension VMStatus {
     /// The text that follows the name of the firmware.
     fileprivate var securityText: String {
         let definition = machine.definition
-        guard isSecureBootInactive != true else {
+        guard !isSecureBootInactive else {
             return definition.withoutSecureBoot.securitySuffix + " (Secure Boot is off in the firmware)"
         }
         return definition.securitySuffix + (definition.hasOldKeys ? " (trusts only Microsoft's 2011 keys)" : "")

@@ -8,7 +8,7 @@ enum NetworkText {
         var table = Table("NETWORK", "UPLINK", "VLAN", "ISOLATED", "VMS", "NODES", "NOTE")
         for status in all {
             let (network, missing) = (
-                status.network, status.nodes.filter { $0.value.bridge == nil || $0.value.isUnlinked == true }.keys.sorted()
+                status.network, status.nodes.filter { $0.value.bridge == nil || $0.value.isUnlinked }.keys.sorted()
             )
             let available = status.nodes.keys.filter { !missing.contains($0) }.sorted()
             let nodes =
@@ -44,7 +44,7 @@ enum NetworkText {
         for (name, reach) in all.sorted(by: { $0.key < $1.key }) {
             table.add(
                 name, reach.bridge, reach.bytesPerSecond.map { "\($0 * 8 / 1_000) kbit/s" },
-                reach.problem ?? (reach.isUnlinked == true ? "The uplink is down." : nil))
+                reach.problem ?? (reach.isUnlinked ? "The uplink is down." : nil))
         }
         return table.text(none: none)
     }

@@ -119,7 +119,7 @@ enum FencingText {
         var table = Table("NODE", "AGENT", "OPTIONS", "PASSWORD", "WATCHDOG")
         for node in nodes {
             let options = node.options.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
-            let watchdog = node.watchdogSeconds.map { "\($0) s" + (node.isWatchdogPrecise == true ? ", precise" : "") }
+            let watchdog = node.watchdogSeconds.map { "\($0) s" + (node.isWatchdogPrecise ? ", precise" : "") }
             table.add(node.name.rawValue, node.agent ?? "none", options, node.hasPassword ? "set" : nil, watchdog)
         }
         return table.text(none: "The cluster has no nodes.")

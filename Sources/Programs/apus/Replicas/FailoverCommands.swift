@@ -209,7 +209,7 @@ extension RemoteCommand {
     ) async throws {
         let progress = { @Sendable () async throws -> String? in
             let vms = try await client.waiting(.seconds(5)).machines()
-            if let copy = vms.first(where: { $0.machine.isIncomplete == true }), let note = copy.note {
+            if let copy = vms.first(where: { $0.machine.isIncomplete }), let note = copy.note {
                 return "\(copy.machine.name): \(note)"
             }
             return "\(counted(vms.count { $0.state == .running }, "VM")) running at this site."

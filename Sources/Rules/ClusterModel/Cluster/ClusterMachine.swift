@@ -45,9 +45,9 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     /// How often the VM has stopped being the primary at this site; nil for never. A recovery point records the count, and matches the
     /// disks only while the count is unchanged.
     public var demotions: UInt64?
-    /// True from the VM's first replication until the other site has accepted it; otherwise nil. A recovery point that exists there
+    /// True from the VM's first replication until the other site has accepted it. A recovery point that exists there
     /// meanwhile belongs to an earlier VM with the same UUID, and must not be overwritten.
-    public var awaitsFirstCopy: Bool?
+    @OmittedIfFalse public var awaitsFirstCopy = false
     /// Set while the journal keeps the recovery points from before a failover.
     public var uncommittedFailover: UncommittedFailover?
     /// The VM generation ID, which tells the guest that it was rolled back or copied (decision 0074); nil below level 19.
@@ -115,7 +115,7 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     }
 
     /// Whether backup plans apply to the VM. Replicas and their test copies are backed up at the site of the primary.
-    public var isBackedUpByPlans: Bool { machine.isIncomplete != true && (replication?.role ?? .primary) == .primary }
+    public var isBackedUpByPlans: Bool { !machine.isIncomplete && (replication?.role ?? .primary) == .primary }
 
     /// The change of owner that gave a machine to another node; a node that renews its claim changes nothing about it.
     public struct Arrival: Hashable, Sendable, Codable {
@@ -168,10 +168,10 @@ public struct ClusterDisk: Hashable, Sendable, Codable {
     public var id: DiskID
     public var use: Use
     public var addedAt: WallTime
-    /// True while the volume accepts no new VMs or images; otherwise nil.
-    public var isDraining: Bool?
-    /// True if the volume accepts only encrypted VMs; otherwise nil.
-    public var requiresEncryption: Bool?
+    /// True while the volume accepts no new VMs or images.
+    @OmittedIfFalse public var isDraining = false
+    /// True if the volume accepts only encrypted VMs.
+    @OmittedIfFalse public var requiresEncryption = false
     public init(id: DiskID, use: Use, addedAt: WallTime) {
         self.id = id
         self.use = use

@@ -35,7 +35,7 @@ public struct ClusterNode: Hashable, Sendable, Codable {
     /// Its watchdog resets it when it is without quorum for so long. nil where that is not certain: a node that comes up has yet to say so.
     public var watchdogSeconds: Int?
     /// True if the watchdog expires on time and cannot be fed after the node's lease has ended.
-    public var isWatchdogPrecise: Bool?
+    @OmittedIfFalse public var isWatchdogPrecise = false
     /// The iSCSI sessions that the node reported last; nil for none.
     public var initiatorPorts: [InitiatorPort]?
     /// The CPU that the node reported last. From level 26 on.

@@ -9,8 +9,8 @@ public struct ClusterUpdate: Hashable, Sendable, Codable {
     public var packages: String?
     /// The codename of Debian's next release, which the hosts get; nil: they keep theirs.
     public var release: String?
-    /// Not all nodes were to be done. nil for no.
-    public var isForSome: Bool?
+    /// Whether the update covers only some of the nodes.
+    @OmittedIfFalse public var isForSome = false
     /// True if the drains may shut down VMs with host devices; otherwise nil.
     public var restartsVMs: Bool?
     public var beganAt: WallTime
@@ -26,7 +26,7 @@ public struct ClusterUpdate: Hashable, Sendable, Codable {
     /// The ``problem`` of a canceled update. Older nodes write the same text, so do not reword it.
     public static func cancellation(by user: String) -> String { "\(user) canceled the update." }
 
-    public init(id: UUID, nodes: [NodeID], packages: String?, release: String? = nil, isForSome: Bool? = nil, beganAt: WallTime) {
+    public init(id: UUID, nodes: [NodeID], packages: String?, release: String? = nil, isForSome: Bool = false, beganAt: WallTime) {
         self.id = id
         self.nodes = nodes
         self.packages = packages
@@ -67,7 +67,7 @@ public struct HostUpdate: Hashable, Sendable, Codable {
     /// Version of QEMU that the pending update installs. Absent if QEMU does not change.
     public var dueQEMUVersion: String?
     /// True if the pending update installs only packages of QEMU. Otherwise absent.
-    public var isQEMUOnly: Bool?
+    @OmittedIfFalse public var isQEMUOnly = false
     public init(
         update: UUID?, phase: Phase, problem: String? = nil, needsRestart: Bool = false, outlook: UpgradeOutlook? = nil,
         failedServices: [String]? = nil

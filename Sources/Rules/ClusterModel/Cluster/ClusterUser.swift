@@ -46,7 +46,7 @@ public struct ClusterUser: Hashable, Sendable, Codable {
     /// Whether the user's tokens work. A single sign-on user needs a recent sign-in, and an account that the provider still confirms.
     public func hasCurrentSignIn(at now: WallTime) -> Bool {
         guard case .provider = credential, let confirmedAt else { return true }
-        if let providerGrant, providerGrant.isRejected == true || providerGrant.validUntil <= now { return false }
+        if let providerGrant, providerGrant.isRejected || providerGrant.validUntil <= now { return false }
         return abs(now.date.timeIntervalSince(confirmedAt.date)) < Double(Self.providerTokenDays) * 86_400
     }
 

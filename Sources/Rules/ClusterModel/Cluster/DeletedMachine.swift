@@ -17,7 +17,7 @@ public struct DeletedMachine: Hashable, Sendable, Codable {
     /// See ``ClusterMachine/demotions``.
     public var demotions: UInt64?
     /// See ``ClusterMachine/awaitsFirstCopy``.
-    public var awaitsFirstCopy: Bool?
+    @OmittedIfFalse public var awaitsFirstCopy = false
     /// See ``ClusterMachine/uncommittedFailover``.
     public var uncommittedFailover: UncommittedFailover?
     /// See ``ClusterMachine/generationID``.
@@ -32,8 +32,8 @@ public struct DeletedMachine: Hashable, Sendable, Codable {
     @OmittedIfFalse public var isReplaceable = false
     /// The UUID of the VM whose disks an in-place restore has replaced; otherwise nil. From level 26 on.
     public var originalID: UUID?
-    /// True for the disks that an in-place restore has replaced; otherwise nil.
-    public var isReplacedByRestore: Bool?
+    /// True for the disks that an in-place restore has replaced.
+    @OmittedIfFalse public var isReplacedByRestore = false
     /// From level 26 on. Without it, only a request that names the VM purges it.
     public var retention: RetentionPeriod?
 

@@ -12,9 +12,9 @@ public struct ProviderGrant: Hashable, Sendable, Codable {
     /// When the user's API tokens stop working, unless the provider confirms the account again.
     public var validUntil: WallTime
     /// True if the provider has rejected the account. Only a sign-in clears it.
-    public var isRejected: Bool?
+    @OmittedIfFalse public var isRejected = false
 
-    public init(refreshToken: Secret?, validUntil: WallTime, isRejected: Bool? = nil) {
+    public init(refreshToken: Secret?, validUntil: WallTime, isRejected: Bool = false) {
         (self.refreshToken, self.validUntil, self.isRejected) = (refreshToken, validUntil, isRejected)
     }
 }

@@ -13,7 +13,7 @@ public struct GuestRequests: Hashable, Sendable, Codable {
     /// Time after which a shutdown of the guest no longer counts as the response to the request.
     public private(set) var shutdownExpiresAt: Date?
     /// True until the guest agent confirms that it has thawed the file systems.
-    public var isThawPending: Bool?
+    @OmittedIfFalse public var isThawPending = false
 
     /// Creates a value without requests.
     public init() {}

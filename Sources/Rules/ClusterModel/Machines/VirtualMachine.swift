@@ -14,13 +14,13 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
     /// True until a change to UEFI has written the initial variables.
     ///
     /// Until then, ``firmwareVariables`` can contain the variables and the TPM state of another VM.
-    public var needsInitialVariables: Bool?
+    @OmittedIfFalse public var needsInitialVariables = false
     /// Location of the ownership record, which names the node that is allowed to run the VM.
     public var ownershipSlot: OwnershipSlot
     /// True while the VM is being created or deleted. Otherwise absent.
     ///
     /// The VM's space is allocated, its disk contents are invalid, and it cannot start.
-    public var isIncomplete: Bool?
+    @OmittedIfFalse public var isIncomplete = false
     /// Snapshot that the disks are being reverted to.
     ///
     /// Some disks may be reverted already.
@@ -36,7 +36,7 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
     /// Whether the VM has a journal with recovery points of replication.
     ///
     /// True once the extents named ``journalName`` hold a formatted journal.
-    public var hasJournal: Bool?
+    @OmittedIfFalse public var hasJournal = false
     /// Devices that the guest was asked to release. They stay in the definition until the guest releases them. Requires configuration level
     /// 22.
     ///
@@ -49,7 +49,7 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
 
     public init(
         definition: VMDefinition, extents: [String: Extent], moreExtents: [String: [Extent]]? = nil, detached: [VMDisk]? = nil,
-        firmwareVariables: Extent?, ownershipSlot: OwnershipSlot, isIncomplete: Bool? = nil
+        firmwareVariables: Extent?, ownershipSlot: OwnershipSlot, isIncomplete: Bool = false
     ) {
         self.moreExtents = moreExtents
         self.detached = detached
@@ -221,7 +221,7 @@ public struct VMStatus: Hashable, Sendable, Codable {
     /// True if the definition has Secure Boot and the firmware does not enforce it. Otherwise absent.
     ///
     /// This ends when the VM is stopped, or at its next boot.
-    public var isSecureBootInactive: Bool?
+    @OmittedIfFalse public var isSecureBootInactive = false
     /// The QEMU process of the VM. Absent if the VM has none.
     public var qemu: QEMUStatus?
 

@@ -97,7 +97,7 @@ public struct NetworkReach: Hashable, Sendable, Codable {
     /// Why VMs cannot use the network on the node, and what to do.
     public var problem: String?
     /// True if the uplink currently has no link.
-    public var isUnlinked: Bool?
+    @OmittedIfFalse public var isUnlinked = false
     /// Traffic that the node's VMs send and receive in the network.
     public var bytesPerSecond: UInt64?
     /// Why the uplink's bond mode is unsuitable for VMs, and the remedy; nil if it is suitable.
@@ -105,7 +105,7 @@ public struct NetworkReach: Hashable, Sendable, Codable {
     /// The VLANs that a trunk cannot carry, because an interface of the host takes their frames; nil for none.
     public var hostVLANs: [Int]?
     /// True if VMs have VLAN trunks on the uplink, but the bridge cannot provide them.
-    public var lacksTrunks: Bool?
+    @OmittedIfFalse public var lacksTrunks = false
     /// Nodes whose periodic probes do not arrive in the network, or in a trunk VLAN of its uplink. Absent if all arrive.
     public var unreachedNodes: [UnreachedNodes]?
     public init(bridge: String? = nil, problem: String? = nil) {

@@ -5,7 +5,7 @@ public struct FailureForecast: Hashable, Sendable, Codable {
     /// Whether the remaining nodes would have quorum.
     public var hasQuorum: Bool
     /// True if hasQuorum is false only because a fact is unknown.
-    public var isQuorumUnknown: Bool?
+    @OmittedIfFalse public var isQuorumUnknown = false
     /// The effect on the cluster. It names no VMs.
     public var summary: String
     /// The effect on each VM, sorted by name.
@@ -79,7 +79,7 @@ public struct VMForecast: Hashable, Sendable, Codable {
     /// Why the VM is not protected. With the cause network, the VM restarts on a node whose uplink is down.
     public var cause: Cause?
     /// True if the guest continues on its standby instead of booting. The outcome is then restarts. Otherwise absent.
-    public var keepsMemory: Bool?
+    @OmittedIfFalse public var keepsMemory = false
 
     /// Creates the forecast for one VM.
     public init(name: VMName, node: NodeName, outcome: Outcome, destination: NodeName? = nil, reason: String? = nil) {

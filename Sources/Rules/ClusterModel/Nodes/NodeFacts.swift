@@ -74,7 +74,7 @@ public struct NodeFacts: Hashable, Sendable, Codable {
     /// The state of its storage, links and fencing; nil outside a cluster.
     public var condition: NodeCondition?
     /// True if the node is the last choice for a VM. Placement sets it from the configuration, and nodes do not report it.
-    public var isQuarantined: Bool?
+    @OmittedIfFalse public var isQuarantined = false
 
     public init(
         node: NodeName, apusVersion: String, qemuVersion: String, acceleration: Acceleration, accelerationEvidence: String,
@@ -114,7 +114,7 @@ public struct NodeFacts: Hashable, Sendable, Codable {
     public func lack(for adapter: VMInterface) -> String? {
         guard let network = adapter.network else { return bridges.contains(adapter.bridge) ? nil : "has no bridge \(adapter.bridge)" }
         guard let reach = networks?[network.rawValue], reach.bridge != nil else { return "is not connected to network \(network)" }
-        return adapter.vlans != nil && reach.lacksTrunks == true ? "cannot provide a VLAN trunk in network \(network)" : nil
+        return adapter.vlans != nil && reach.lacksTrunks ? "cannot provide a VLAN trunk in network \(network)" : nil
     }
 
     /// Whether the way out of the node that an adapter would have has no link now.

@@ -36,7 +36,7 @@ public struct ReplicationProgress: Hashable, Sendable, Codable {
     /// Why the last point that was to be application-consistent is only crash-consistent.
     public var freezeProblem: String?
     /// True if the VM is encrypted and its replica is not. Only nodes of release 0.5.0 report it. Later releases report a problem.
-    public var isReplicaUnencrypted: Bool?
+    @OmittedIfFalse public var isReplicaUnencrypted = false
 
     public init() {}
 }

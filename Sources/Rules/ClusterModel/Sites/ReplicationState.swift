@@ -15,16 +15,16 @@ public struct ReplicationState: Hashable, Sendable, Codable {
     /// True on a replica whose VM is stopped at the primary site, and after its failover until the first start; otherwise nil. From
     /// level 26 on.
     public var isStopped: Bool?
-    /// True on an unencrypted replica whose primary is encrypted; otherwise nil. From level 26 on.
-    public var awaitsEncryption: Bool?
+    /// True on an unencrypted replica whose primary is encrypted. From level 26 on.
+    @OmittedIfFalse public var awaitsEncryption = false
     /// The planned move that this primary has begun. A guest that was stopped for it must not resume while this is set.
     public var move: UUID?
     /// Set on a replica from its release until the other site is known to own the VM.
     public var handover: SiteHandover?
-    /// True on a primary whose generation began with a planned move, not with a failover; otherwise nil.
-    public var isAcquired: Bool?
-    /// True after a failover that kept no recovery points, until `apus replica commit`; otherwise nil.
-    public var isFailoverRepeatable: Bool?
+    /// True on a primary whose generation began with a planned move, not with a failover.
+    @OmittedIfFalse public var isAcquired = false
+    /// True after a failover that kept no recovery points, until `apus replica commit`.
+    @OmittedIfFalse public var isFailoverRepeatable = false
     /// For a test copy, the UUID of its replica.
     public var original: UUID?
     /// For a test copy that the cluster removes automatically, the ID of its rehearsal.
@@ -98,10 +98,10 @@ public struct SiteClaim: Hashable, Sendable, Codable {
     public var role: ReplicationRole
     public var generation: UInt64
     public var handover: SiteHandover?
-    /// True for a primary that still has its ``FormerReplication`` or awaits its first copy; otherwise nil.
-    public var isResumed: Bool?
+    /// True for a primary that still has its ``FormerReplication`` or awaits its first copy.
+    @OmittedIfFalse public var isResumed = false
     /// See ``ClusterMachine/awaitsFirstCopy``.
-    public var awaitsFirstCopy: Bool?
+    @OmittedIfFalse public var awaitsFirstCopy = false
 
     public init(vm: UUID, _ state: ReplicationState) {
         (self.vm, role, generation, handover) = (vm, state.role, state.generation, state.handover)

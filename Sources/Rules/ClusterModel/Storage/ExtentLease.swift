@@ -12,8 +12,8 @@ public struct ExtentLease: Hashable, Sendable, Codable {
     public var index: UInt64
     /// The leased space.
     public var extents: [Extent]
-    /// True if the node is discarding the space; otherwise nil.
-    public var isDiscard: Bool?
+    /// True if the node is discarding the space.
+    @OmittedIfFalse public var isDiscard = false
 
     /// Creates a lease.
     public init(node: NodeID, id: UUID, index: UInt64, extents: [Extent]) {

@@ -114,7 +114,7 @@ public struct SharedDiskStatus: Hashable, Sendable, Codable {
     /// Absent for a LUN of the SAN.
     public var backend: BackendSummary?
     /// True if the volume accepts only encrypted VMs. Otherwise absent.
-    public var requiresEncryption: Bool?
+    @OmittedIfFalse public var requiresEncryption = false
 
     public init(
         id: DiskID, lun: Int, vendor: String, product: String, serial: String, byteCount: UInt64, blockByteCount: Int,

@@ -19,7 +19,7 @@ struct BalancingConstraints {
 
     /// The nodes that take part in balancing. Quarantined nodes do not, nor do nodes that use emulation in a cluster with KVM.
     static func participants(among nodes: [NodeID: NodeFacts]) -> [NodeID] {
-        let usable = nodes.filter { $0.value.accelerationProblem == nil && $0.value.isQuarantined != true }
+        let usable = nodes.filter { $0.value.accelerationProblem == nil && !$0.value.isQuarantined }
         let hasKVM = usable.values.contains { $0.acceleration == .kvm }
         return usable.filter { !hasKVM || $0.value.acceleration == .kvm }.keys.sorted()
     }

@@ -60,7 +60,7 @@ extension ClusterNode {
     /// The node can hold a lease for ``HeartbeatTiming/lease`` more. A precise watchdog expires one timeout later. Any other watchdog can be
     /// fed once more just before it expires. A tenth is added for clocks of different speed.
     public var untilReset: Duration? {
-        watchdogSeconds.map { (HeartbeatTiming.lease + .seconds(isWatchdogPrecise == true ? $0 : 2 * $0)) * 11 / 10 }
+        watchdogSeconds.map { (HeartbeatTiming.lease + .seconds(isWatchdogPrecise ? $0 : 2 * $0)) * 11 / 10 }
     }
 
     /// Whether its watchdog has reset it. Feeding the watchdog needs quorum or a lease from the storage heartbeat.

@@ -85,7 +85,7 @@ struct NodePool {
             else { continue }
             scores.append(
                 Score(
-                    storageFaults: shortfalls?[index].storageFaults ?? 0, isQuarantined: facts[index].isQuarantined == true,
+                    storageFaults: shortfalls?[index].storageFaults ?? 0, isQuarantined: facts[index].isQuarantined,
                     isEmulated: facts[index].acceleration != .kvm,
                     unlinkedAdapters: shortfalls?[index].unlinkedAdapters ?? 0, antiAffinityPeers: apart?[index] ?? 0,
                     affinityPeers: together?[index] ?? 0,

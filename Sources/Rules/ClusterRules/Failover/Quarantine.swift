@@ -12,7 +12,7 @@ extension ClusterState {
     /// Selects the nodes that accept VMs, and marks the quarantined ones so that placement ranks them last.
     public func destinations(among facts: [NodeID: NodeFacts]) -> [NodeID: NodeFacts] {
         var destinations = facts.filter { acceptsVMs($0.key) }
-        for id in destinations.keys { destinations[id]?.isQuarantined = nodes[id]?.quarantinedAt == nil ? nil : true }
+        for id in destinations.keys { destinations[id]?.isQuarantined = nodes[id]?.quarantinedAt != nil }
         return destinations
     }
 

@@ -50,7 +50,7 @@ public enum UpdateStep: Hashable, Sendable {
         case .failed: self = .stop(because: host.problem ?? "\(node.name) reported no reason.")
         case .due, .current, .installed:
             let next: HostWork.Action? = host.phase == .due ? .install : host.needsRestart ? .restart : nil
-            let isInPlace = host.isQEMUOnly == true && !host.needsRestart && update.release == nil
+            let isInPlace = host.isQEMUOnly && !host.needsRestart && update.release == nil
             switch (next, node.service) {
             case (.install?, .active) where isInPlace, (.install?, .paused) where isInPlace: self = .order(.install)
             case (nil, .active) where outdated == .present, (nil, .paused) where outdated == .present: self = .replaceQEMU

@@ -35,7 +35,7 @@ struct FailureScenario {
         var forecast = FailureForecast(
             failedNodes: failed.compactMap { state.nodes[$0]?.name }.sorted(), hasQuorum: quorum.step.succeeds == .yes,
             summary: quorum.summary + notes.joined(), machines: machines)
-        forecast.isQuorumUnknown = quorum.step.succeeds == .unknown ? true : nil
+        forecast.isQuorumUnknown = quorum.step.succeeds == .unknown
         return forecast
     }
 
@@ -130,7 +130,7 @@ struct FailureScenario {
     private func isFaultless(_ node: NodeFacts) -> Bool {
         guard let condition = node.condition, !condition.hasFaults, node.unlinkedBridges == nil, node.bridgeFaults == nil,
             !check.hasNetworkDifferences,
-            node.networks?.values.contains(where: { $0.isUnlinked == true }) != true
+            node.networks?.values.contains(where: { $0.isUnlinked }) != true
         else { return false }
         return state.volumes.keys.allSatisfy { condition.access(to: $0) ?? .pending != .pending }
     }

@@ -5,7 +5,7 @@ extension ClusterMachine {
     private var neededByteCounts: [String: UInt64] {
         let disks = machine.definition.disks + (planned?.disks ?? []) + (machine.detached ?? [])
         var sizes: [(String, UInt64)] = disks.map { ($0.name, $0.isThin == true ? .max : $0.byteCount) }
-        if machine.hasJournal == true || isStandby { sizes.append((VirtualMachine.journalName, .max)) }
+        if machine.hasJournal || isStandby { sizes.append((VirtualMachine.journalName, .max)) }
         return Dictionary(sizes + memoryImages.map { ($0.extent, $0.byteCount) }, uniquingKeysWith: max)
     }
 

@@ -24,7 +24,7 @@ extension ClusterState {
             .warning, encrypted.filter { !unencryptedReplacedDisks(of: $0).isEmpty }.map(\.name),
             remedy: "Undelete and encrypt them, or purge them. See: apus vm list --deleted"
         ) { "The disks that a restore of \($0) replaced are not encrypted." }
-        for disk in disks.values where disk.requiresEncryption == true {
+        for disk in disks.values where disk.requiresEncryption {
             add(.warning, unencryptedVMs(on: disk.id), remedy: "Run: apus vm encrypt NAME") {
                 "Volume \(volumes[disk.id] ?? disk.id.rawValue) requires encryption, but stores \($0) unencrypted."
             }

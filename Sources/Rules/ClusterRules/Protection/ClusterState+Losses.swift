@@ -9,7 +9,7 @@ extension ClusterState {
         let hasSameSettings = old == new
         var byID: [UUID: ClusterMachine]?
         var found: [VMName: [ProtectionLoss]] = [:]
-        for vm in machines.values where vm.machine.isIncomplete != true {
+        for vm in machines.values where !vm.machine.isIncomplete {
             let id = vm.machine.definition.id
             var successor = after.machines[vm.name]
             if successor?.machine.definition.id != id {

@@ -66,7 +66,7 @@ extension ClusterState {
     }
 
     fileprivate func impact(of node: NodeName, _ forecast: FailureForecast) -> FailureImpact {
-        let keepsQuorum = forecast.isQuorumUnknown == true ? nil : forecast.hasQuorum
+        let keepsQuorum = forecast.isQuorumUnknown ? nil : forecast.hasQuorum
         func result(_ verdict: ProtectionVerdict, _ summary: String) -> FailureImpact {
             FailureImpact(node: node, verdict: verdict, keepsQuorum: keepsQuorum, summary: summary)
         }

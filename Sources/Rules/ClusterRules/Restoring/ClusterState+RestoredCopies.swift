@@ -26,7 +26,7 @@ extension ClusterState {
     mutating func isolateIfCopy(
         _ definition: inout VMDefinition, of deleted: DeletedMachine, at place: CommandPlace
     ) throws(CommandRejection) {
-        let isReplaced = deleted.isReplacedByRestore == true && machines[deleted.machine.name] != nil
+        let isReplaced = deleted.isReplacedByRestore && machines[deleted.machine.name] != nil
         guard hasLevel(Self.safeDefaultsLevel), !definition.interfaces.isEmpty,
             isReplaced || RestoredCopy.hasOriginal(deleted.machine.definition, among: machines.values.map(\.machine))
         else { return }

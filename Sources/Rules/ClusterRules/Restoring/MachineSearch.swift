@@ -51,7 +51,7 @@ struct MachineSearch {
         guard disks.allSatisfy({ volumes.volume(formerlyOn: $0) != nil }) else {
             throw .uncertain("the backup does not record the location of its disks")
         }
-        guard machine.isIncomplete != true else { throw .uncertain("it was being created or deleted at the time of the backup") }
+        guard !machine.isIncomplete else { throw .uncertain("it was being created or deleted at the time of the backup") }
         guard machine.reverting == nil, machine.moves?.values.allSatisfy(\.isDone) ?? true else {
             throw .uncertain("its disks were being moved or reverted at the time of the backup")
         }
@@ -78,7 +78,7 @@ struct MachineSearch {
                 // A primary frees its journal, and does not need it to run.
                 do { try follow(disk, of: &found) } catch {
                     found.machine.place(disk, at: [])
-                    (found.machine.hasJournal, found.uncommittedFailover) = (nil, nil)
+                    (found.machine.hasJournal, found.uncommittedFailover) = (false, nil)
                 }
             } else if !disk.hasPrefix(MemoryImage.extentPrefix) {
                 try follow(disk, of: &found)

@@ -118,7 +118,7 @@ extension ClusterBackup {
     /// Replaced disks keep the link to their VM, so that the VM is not encrypted while they have its data in plaintext.
     public func deletion(of vm: ClusterMachine) -> ClusterCommand {
         let (id, deletion) = (vm.machine.definition.id, ClusterCommand.shelveMachine(machine: vm.name, epoch: vm.epoch))
-        guard let former = deletedMachines.first(where: { $0.machine.definition.id == id }), former.isReplacedByRestore == true else {
+        guard let former = deletedMachines.first(where: { $0.machine.definition.id == id }), former.isReplacedByRestore else {
             return deletion
         }
         // Before level 26, only the name identifies the VM.

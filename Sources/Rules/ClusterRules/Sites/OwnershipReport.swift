@@ -85,7 +85,7 @@ public struct OwnershipReport: Hashable, Sendable, Codable {
         var (byID, byAddress): ([UUID: ClusterMachine], [MACAddress: VMName]) = ([:], [:])
         for entry in owned.values {
             // A new replica has no role until its space is allocated.
-            if entry.machine.isIncomplete != true { byID[entry.machine.definition.id] = entry }
+            if !entry.machine.isIncomplete { byID[entry.machine.definition.id] = entry }
             for interface in entry.machine.definition.interfaces { byAddress[interface.mac] = entry.name }
         }
         return inquiry.reduce(into: [:]) { answers, vm in
@@ -130,7 +130,7 @@ extension ClusterMachine {
     public var counterpartSite: UUID? { replication?.role == .test ? nil : replication?.site ?? formerReplication?.site }
 
     /// Whether a copy at the other site can stem from earlier replication.
-    var mayHaveDiverged: Bool { formerReplication != nil || awaitsFirstCopy == true }
+    var mayHaveDiverged: Bool { formerReplication != nil || awaitsFirstCopy }
 
     /// The current or last generation; nil if the VM is independent or was never replicated.
     public var siteGeneration: UInt64? { replication?.generation ?? formerReplication?.generation }

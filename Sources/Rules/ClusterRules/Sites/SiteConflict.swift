@@ -38,7 +38,7 @@ public enum SiteConflict {
 
     /// Whether a claim that supersedes the VM must wait until an administrator has stopped it.
     public static func defers(_ claim: SiteClaim, for vm: ClusterMachine) -> Bool {
-        vm.replication?.role == .primary && claim.role == .primary && (vm.mayHaveDiverged || claim.isResumed == true)
+        vm.replication?.role == .primary && claim.role == .primary && (vm.mayHaveDiverged || claim.isResumed)
     }
 
     /// The change that a claim requires in the local log; nil for none.

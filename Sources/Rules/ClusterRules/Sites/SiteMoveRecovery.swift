@@ -74,7 +74,7 @@ public enum SiteMoveRecovery {
     ) -> DestinationStep {
         guard isOwner, let state else { return .discard }
         // After a failover the disks may be at another recovery point, so only this move's handover makes the memory valid.
-        if state.role == .primary, state.isAcquired == true, state.generation == generation + 1 { return hasMemory ? .resume : .boot }
+        if state.role == .primary, state.isAcquired, state.generation == generation + 1 { return hasMemory ? .resume : .boot }
         guard state.role == .replica, state.generation == generation else { return .discard }
         if case .released(let handover) = peer, handover.move == move { return .acquire(handover) }
         return hasMemory && (peer == nil || peer == .moving(id: move)) ? .wait : .discard
@@ -95,7 +95,7 @@ public enum SiteMoveRecovery {
         guard state.settings.isTemporary == true, state.move == nil else { return nil }
         switch state.role {
         // If the copy was started in a failover, both entries must stay until one primary has superseded the other.
-        case .primary: return state.isAcquired == true || peer == .notOwner ? .disable : nil
+        case .primary: return state.isAcquired || peer == .notOwner ? .disable : nil
         // Temporary replication begins at generation 1.
         case .replica: return peer != .owner ? nil : state.generation > 1 ? .deleteSource : .deleteCopy
         case .superseded, .test: return nil

@@ -22,7 +22,7 @@ extension ClusterState {
     mutating func renameMachine(_ name: VMName, to new: VMName, at place: CommandPlace) throws(CommandRejection) {
         var machine = try machine(name)
         guard machine.desired == .stopped else { throw .machineNotStopped(name) }
-        guard machine.machine.isIncomplete != true else { throw .machineIncomplete(name) }
+        guard !machine.machine.isIncomplete else { throw .machineIncomplete(name) }
         guard machines[new] == nil else { throw .machineNameUsed(new) }
         machine.machine.definition.name = new
         machine.planned?.name = new
@@ -42,7 +42,7 @@ extension ClusterState {
         let machine = try machine(name)
         guard machine.epoch == epoch else { throw .staleEpoch(name, proposed: epoch, current: machine.epoch) }
         guard machine.desired == .stopped else { throw .machineNotStopped(name) }
-        guard machine.machine.isIncomplete != true else { throw .machineIncomplete(name) }
+        guard !machine.machine.isIncomplete else { throw .machineIncomplete(name) }
         try machine.requireNoSiteMove()
         machines[name] = nil
         leaseExtents(of: machine, at: place)

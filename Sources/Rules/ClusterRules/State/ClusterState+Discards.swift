@@ -36,7 +36,7 @@ extension ClusterState {
     }
 
     /// The leases under which space of a volume is being discarded.
-    public func discardLeases(on disk: DiskID) -> [ExtentLease] { leases(on: disk).filter { $0.isDiscard == true } }
+    public func discardLeases(on disk: DiskID) -> [ExtentLease] { leases(on: disk).filter { $0.isDiscard } }
 
     /// Whether a node is discarding a part of the extents.
     func isDiscarding(_ extents: [Extent]) -> Bool {

@@ -87,7 +87,7 @@ extension ClusterState {
                         + "Run `apus vm encrypt NAME` for each VM, or move its disks to another volume.")
             }
         }
-        disks[disk]?.requiresEncryption = isRequired ? true : nil
+        disks[disk]?.requiresEncryption = isRequired
         recordEvent(.volumeEncryptionSet, with: ["volume": label, "required": "\(isRequired)"], at: place)
     }
 
@@ -113,7 +113,7 @@ extension ClusterState {
     /// - Throws: If the VM cannot be converted now, or has that format already.
     public func conversionTarget(of name: VMName, isEncrypted: Bool, nonce: UUID) throws(CommandRejection) -> VMEncryption? {
         let vm = try machine(name)
-        guard vm.machine.isIncomplete != true else { throw .machineIncomplete(name) }
+        guard !vm.machine.isIncomplete else { throw .machineIncomplete(name) }
         if let problem = missingKeyProblem(of: vm.machine) ?? vm.conversionObstacle { throw .invalidSetting(problem) }
         guard isEncrypted else {
             guard vm.machine.encryption != nil else { throw .invalidSetting("\(name) is not encrypted.") }
@@ -135,11 +135,11 @@ extension ClusterState {
             throw .invalidSetting("The disks of \(new.name) are not encrypted. Run: apus vm encrypt \(new.name)")
         }
         // A configuration restore adds complete VMs, possibly before their keys.
-        guard old != nil || new.isIncomplete == true else { return }
+        guard old != nil || new.isIncomplete else { return }
         if let id = new.encryptionKeyIDs.subtracting(old?.encryptionKeyIDs ?? []).filter({ encryptionKey($0) == nil }).min() {
             throw .invalidSetting("The encryption key \(id) does not exist. See: apus encryption status")
         }
-        if disks.values.contains(where: { $0.requiresEncryption == true }) {
+        if disks.values.contains(where: { $0.requiresEncryption }) {
             // An undeleted VM can be unencrypted on such a volume. Its thin disks must still grow.
             try checkPlaintext(of: new.name, on: new.plaintextVolumes.subtracting(old?.plaintextVolumes ?? []))
         }

@@ -38,7 +38,7 @@ extension ClusterState {
             throw .invalidSetting("A watchdog timeout of \(seconds) s is out of range.")
         }
         nodes[id]?.watchdogSeconds = seconds
-        nodes[id]?.isWatchdogPrecise = isPrecise && seconds != nil ? true : nil
+        nodes[id]?.isWatchdogPrecise = isPrecise && seconds != nil
     }
 
     /// Records no event, because the ports of the kernel's initiator can change at each boot.

@@ -9,7 +9,7 @@ extension ClusterState {
         guard hasLevel(Self.hardwareLevel) else {
             throw .invalidSetting("An in-place restore needs the same version of Apus on all nodes. Restore the backup as a new VM.")
         }
-        guard vm.machine.isIncomplete != true else { throw .machineIncomplete(name) }
+        guard !vm.machine.isIncomplete else { throw .machineIncomplete(name) }
         try vm.requireNoSiteMove()
         guard (vm.replication?.role ?? .primary) == .primary else {
             throw .invalidSetting("\(name) is a replica or a test copy. Restore the VM at its primary site, or restore it as a new VM.")
@@ -47,7 +47,7 @@ extension ClusterState {
         // The journal belongs to the replication, which continues.
         restored.place(VirtualMachine.journalName, at: old.machine.extents(of: VirtualMachine.journalName))
         replaced.place(VirtualMachine.journalName, at: [])
-        (restored.hasJournal, replaced.hasJournal) = (old.machine.hasJournal, nil)
+        (restored.hasJournal, replaced.hasJournal) = (old.machine.hasJournal, false)
 
         var deleted = DeletedMachine(
             machine: replaced, epoch: staging.epoch, policy: old.policy, deletedAt: place.time, deletedBy: place.requestedBy)

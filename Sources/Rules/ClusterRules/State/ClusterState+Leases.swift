@@ -37,7 +37,7 @@ extension ClusterState {
 
     mutating func dropLeases(where isEnded: (ExtentLease) -> Bool) {
         // A spool, or a late write, leaves data in leased space.
-        scheduleDiscard(of: (leases ?? []).filter { $0.isDiscard != true && isEnded($0) }.flatMap(\.extents))
+        scheduleDiscard(of: (leases ?? []).filter { !$0.isDiscard && isEnded($0) }.flatMap(\.extents))
         leases?.removeAll(where: isEnded)
         if leases?.isEmpty == true { leases = nil }
     }
@@ -59,7 +59,7 @@ extension ClusterState {
 
     /// The leases that delay the reuse of freed space on a volume. It omits ``discardLeases(on:)``, which end on request.
     public func leasesOfFreedSpace(on disk: DiskID) -> [ExtentLease] {
-        let candidates = leases(on: disk).filter { $0.isDiscard != true }
+        let candidates = leases(on: disk).filter { !$0.isDiscard }
         guard !candidates.isEmpty else { return [] }
         let allocated = allocatedExtents
         return candidates.filter { $0.extents.contains { $0.disk == disk && !allocated.contains($0) } }
@@ -69,7 +69,7 @@ extension ClusterState {
     public var transientExtents: Set<Extent> {
         var extents = Set(transferExtents.map(\.extent))
         for vm in machines.values {
-            let needed = vm.machine.isIncomplete == true ? [] : vm.withoutLooseRoom.allExtents
+            let needed = vm.machine.isIncomplete ? [] : vm.withoutLooseRoom.allExtents
             extents.formUnion(Set(vm.machine.allExtents).subtracting(needed))
         }
         for deleted in deletedMachines ?? [] where deleted.isDiscarded { extents.formUnion(deleted.machine.allExtents) }

@@ -30,7 +30,7 @@ extension ClusterState {
         try checkDisks(of: machine)
         // One that is complete from the start was ordered by a version that did not know this rule. Its entry means what it meant then,
         // also when it is read again: the machine may have run for years.
-        if machine.isIncomplete == true { try checkRoom(of: machine) }
+        if machine.isIncomplete { try checkRoom(of: machine) }
         guard !isDiscarding(machine.allExtents) else { throw .roomTaken(machine.name, by: machine.name) }
         try checkImages(of: machine.definition)
         try checkNetworks(of: machine.definition)
@@ -39,7 +39,7 @@ extension ClusterState {
         recordNaming(of: machine.name, at: place)
         forgetHolder(of: machine.name)
         renewGenerationID(of: machine.name, at: place)
-        if machine.isIncomplete != true {
+        if !machine.isIncomplete {
             recordEvent(.vmCreated, node: owner, vm: machine.name, at: place)
         }
     }
@@ -59,7 +59,7 @@ extension ClusterState {
         try checkDisks(of: new)
         try old.checkMemoryImages(against: new)
         if new.namedExtents != old.machine.namedExtents { try checkRoom(of: new) }
-        if new.isIncomplete == true, old.desired == .running { throw .machineNotStopped(new.name) }
+        if new.isIncomplete, old.desired == .running { throw .machineNotStopped(new.name) }
         if new.definition.isTemplate == true, old.isActive { throw .machineNotStopped(new.name) }
         if new.definition.cdroms != old.machine.definition.cdroms { try checkImages(of: new.definition) }
         try checkNetworks(of: new.definition, before: old.machine.definition)
@@ -81,7 +81,7 @@ extension ClusterState {
             machines[new.name]?.drainedFrom = nil
             machines[new.name]?.isReturning = false
         }
-        switch (old.machine.isIncomplete == true, new.isIncomplete == true) {
+        switch (old.machine.isIncomplete, new.isIncomplete) {
         case (true, false):
             recordEvent(.vmCreated, node: old.owner, vm: new.name, at: place)
         // Room that a disk is about to get is told of when the disk has it.
@@ -108,7 +108,7 @@ extension ClusterState {
 
     mutating func startMachine(_ name: VMName, at place: CommandPlace) throws(CommandRejection) {
         let machine = try machine(name)
-        guard machine.machine.isIncomplete != true else { throw .machineIncomplete(name) }
+        guard !machine.machine.isIncomplete else { throw .machineIncomplete(name) }
         guard machine.machine.definition.isTemplate != true else { throw .invalidSetting(VMDefinition.startRefusal(ofTemplate: name)) }
         if let obstacle = replicationObstacle(toStarting: machine) { throw .invalidSetting(obstacle) }
         if let problem = missingKeyProblem(of: machine.machine) { throw .invalidSetting(problem) }

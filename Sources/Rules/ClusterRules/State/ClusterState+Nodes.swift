@@ -67,7 +67,7 @@ extension ClusterState {
         guard node.presence != .up else { throw .nodeIsUp(node.name) }
         nodes[id]?.presence = .up
         nodes[id]?.watchdogSeconds = nil
-        nodes[id]?.isWatchdogPrecise = nil
+        nodes[id]?.isWatchdogPrecise = false
         if node.isRestarting == true {
             nodes[id]?.isRestarting = nil
             nodes[id]?.service = node.staysPaused ? .paused : .active

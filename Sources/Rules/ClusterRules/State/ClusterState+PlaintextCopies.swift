@@ -6,7 +6,7 @@ extension ClusterState {
     /// The unencrypted disks that in-place restores of a VM have replaced.
     func unencryptedReplacedDisks(of vm: ClusterMachine) -> [DeletedMachine] {
         (deletedMachines ?? []).filter { deleted in
-            guard deleted.isReplacedByRestore == true, !deleted.isDiscarded, deleted.machine.encryption == nil else { return false }
+            guard deleted.isReplacedByRestore, !deleted.isDiscarded, deleted.machine.encryption == nil else { return false }
             // Before level 26, only the name identifies the VM.
             return deleted.originalID.map { $0 == vm.machine.definition.id } ?? (deleted.machine.name == vm.name)
         }

@@ -45,7 +45,7 @@ extension ClusterState {
                 throw .invalidSetting(
                     "\(vm.name) is already replicated with site \(siteName(state.site)). First run: apus replica remove \(vm.name)")
             }
-            guard vm.replication != nil || vm.machine.isIncomplete != true else { throw .machineIncomplete(vm.name) }
+            guard vm.replication != nil || !vm.machine.isIncomplete else { throw .machineIncomplete(vm.name) }
             if vm.replication == nil, vm.usesFaultTolerance {
                 throw .invalidSetting(Self.faultToleranceRefusal(of: vm.name, with: Self.replicationConflict))
             }
@@ -55,7 +55,7 @@ extension ClusterState {
             return .replicationConfigured
         case .beginFirstCopy:
             _ = try vm.replication(in: .primary)
-            vm.awaitsFirstCopy = nil
+            vm.awaitsFirstCopy = false
             return nil
         case .disable:
             try vm.requireRestoredDisks()
@@ -65,7 +65,7 @@ extension ClusterState {
             return .replicationDisabled
         case .createReplica(let site, let generation, let settings):
             try check(settings, for: site)
-            try vm.require(vm.machine.isIncomplete == true && vm.replication == nil && generation < SiteOwnership.generationLimit)
+            try vm.require(vm.machine.isIncomplete && vm.replication == nil && generation < SiteOwnership.generationLimit)
             vm.replication = ReplicationState(site: site, role: .replica, generation: generation, settings: settings)
             return .replicaCreated
         case .createTest(let original, let rehearsal):
@@ -75,11 +75,11 @@ extension ClusterState {
                 throw .invalidSetting("\(source.name) already has a test copy. Remove it with: apus replica test \(source.name) --stop")
             }
             // A VM keeps recovery points in any role, and after the end of its replication.
-            let hasPoints = hasLevel(Self.recoveryLevel) && source.machine.hasJournal == true || source.canSwitchPoint
+            let hasPoints = hasLevel(Self.recoveryLevel) && source.machine.hasJournal || source.canSwitchPoint
             if !hasPoints { _ = try source.replication(in: .replica) }
             // Earlier releases did not record the former site. Any ID that no site has will do.
             let site = source.replication?.site ?? source.formerReplication?.site ?? original
-            try vm.require(vm.machine.isIncomplete == true && vm.replication == nil)
+            try vm.require(vm.machine.isIncomplete && vm.replication == nil)
             vm.replication = ReplicationState(
                 site: site, role: .test, generation: 0, settings: source.replication?.settings ?? ReplicationSettings())
             vm.replication?.original = original
@@ -123,7 +123,7 @@ extension ClusterState {
             return nil
         case .setAwaitsEncryption(let isAwaited):
             _ = try vm.replication(in: .replica)
-            vm.replication?.awaitsEncryption = isAwaited ? true : nil
+            vm.replication?.awaitsEncryption = isAwaited
             return nil
         case .switchPoint(let point):
             try vm.require(vm.canSwitchPoint)
@@ -136,7 +136,7 @@ extension ClusterState {
             vm.uncommittedFailover?.isRestoring = false
             return nil
         case .restoreFailover(let point):
-            try vm.require(vm.machine.hasJournal == true)
+            try vm.require(vm.machine.hasJournal)
             vm.uncommittedFailover = UncommittedFailover(restoring: point)
             // The guest may have run since the backup, so a repeated failover must not overwrite its disks.
             vm.uncommittedFailover?.isRestoring = false
@@ -144,7 +144,7 @@ extension ClusterState {
         case .commitFailover:
             try vm.requireRestoredDisks()
             vm.uncommittedFailover = nil
-            vm.replication?.isFailoverRepeatable = nil
+            vm.replication?.isFailoverRepeatable = false
             return .failoverCommitted
         case .supersede(let generation):
             try vm.require(vm.replication(in: .primary).generation < generation && generation < SiteOwnership.generationLimit)
@@ -153,7 +153,7 @@ extension ClusterState {
         case .failBack:
             try requireCommittedFailover(of: vm)
             vm.become(.replica, generation: try vm.replication(in: .superseded).generation)
-            vm.awaitsFirstCopy = nil
+            vm.awaitsFirstCopy = false
             return .replicaFailedBack
         case .follow(let generation, let role):
             try vm.require(vm.replication(in: role).generation <= generation && generation < SiteOwnership.generationLimit)

@@ -12,7 +12,7 @@ extension ClusterState {
     public var machinesAwaitingReplication: [ClusterMachine] {
         guard replicationRules != nil else { return [] }
         return machines.values.filter {
-            $0.replication == nil && $0.machine.isIncomplete != true && !$0.usesFaultTolerance && replicationRule(for: $0) != nil
+            $0.replication == nil && !$0.machine.isIncomplete && !$0.usesFaultTolerance && replicationRule(for: $0) != nil
         }.sorted { $0.name < $1.name }
     }
 

@@ -5,7 +5,7 @@ extension ClusterState {
     mutating func beginUpdate(_ new: ClusterUpdate, at place: CommandPlace) throws(CommandRejection) {
         guard update?.isUnderWay != true else { throw .invalidSetting("A rolling update is already in progress.") }
         let all = Set(new.nodes)
-        guard !all.isEmpty, all.count == new.nodes.count, new.isForSome == true ? all.isSubset(of: nodes.keys) : all == Set(nodes.keys)
+        guard !all.isEmpty, all.count == new.nodes.count, new.isForSome ? all.isSubset(of: nodes.keys) : all == Set(nodes.keys)
         else {
             throw .invalidSetting("The nodes of the update do not match the current cluster members. Start the update again.")
         }
@@ -15,7 +15,7 @@ extension ClusterState {
         new.paused = nodes.values.filter { $0.service != .active }.map(\.id).sorted()
         new.problem = nil
         update = new
-        let names = new.isForSome == true ? new.nodes.map { name(of: $0) }.eventField : nil
+        let names = new.isForSome ? new.nodes.map { name(of: $0) }.eventField : nil
         recordEvent(.updateStarted, with: ["release": new.release, "nodes": names], at: place)
     }
 
@@ -28,7 +28,7 @@ extension ClusterState {
         if node.service != .active, !current.paused.contains(id) { try resumeNode(id, failback: true, at: place) }
         update?.nodes.removeFirst()
         recordEvent(.nodeUpdated, node: id, at: place)
-        if current.nodes.count == 1, current.isForSome != true { recordEvent(.updateCompleted, at: place) }
+        if current.nodes.count == 1, !current.isForSome { recordEvent(.updateCompleted, at: place) }
     }
 
     mutating func endUpdate(_ problem: String, at place: CommandPlace) throws(CommandRejection) {

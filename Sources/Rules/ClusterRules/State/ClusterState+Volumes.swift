@@ -8,7 +8,7 @@ extension ClusterState {
         case .setDraining(let disk, let isDraining):
             guard let label = volumes[disk] else { throw .unknownDisk(disk) }
             guard isDraining != (disks[disk]?.isDraining == true) else { return }
-            disks[disk]?.isDraining = isDraining ? true : nil
+            disks[disk]?.isDraining = isDraining
             recordEvent(isDraining ? .volumeDraining : .volumeResumed, with: ["volume": label], at: place)
         case .moveOwnership(let id, let epoch, let slot): try moveOwnership(of: id, epoch: epoch, to: slot)
         case .beginTransfer(let transfer): try begin(transfer)

@@ -56,10 +56,10 @@ extension ClusterState {
         let pending = (pendingDiscards ?? []).filter { $0.disk == disk.id }.excluding(disk.extents.map(\.extent) + [outside])
         disk.pendingDiscardByteCount = pending.isEmpty ? nil : pending.reduce(0) { $0 + $1.byteCount }
         disk.extentLimit = VolumeLimits.extentCount
-        disk.requiresEncryption = disks[disk.id]?.requiresEncryption
+        disk.requiresEncryption = disks[disk.id]?.requiresEncryption == true
         if disk.owner?.isCluster(identity?.id, isListed: disks[disk.id] != nil) == false { disk.isForeign = true }
         let listed = disk.isForeign == true ? nil : disks[disk.id]
-        disk.volumeState = listed.map { $0.isDraining == true ? .draining : .active } ?? .unused
+        disk.volumeState = listed.map { $0.isDraining ? .draining : .active } ?? .unused
         return disk
     }
 }
