@@ -55,8 +55,7 @@ struct ConfigurationTests {
         let file = TemporaryPath("node.yaml")
         try Data((Self.good + lines).utf8).write(to: URL(filePath: file.path))
         let settings = try NodeConfigurationFile.load(file.path)
-        let configuration = settings.configuration(cluster: "prod", nodes: [], identity: "")
-        #expect(configuration.acceleration == acceleration && configuration.vhostNet == vhostNet)
+        #expect(settings.acceleration == acceleration && settings.vhostNet == vhostNet)
     }
 
     @Test("A name that is none is told with its line") func name() throws {

@@ -6,7 +6,7 @@ import Membership
 
 /// The node's configuration, its view of the cluster and its connections to the other nodes.
 package struct NodeEnvironment: Sendable {
-    package let configuration: NodeConfiguration
+    package let configuration: NodeSettings
     package let registry: any MachineRegistry
     package let peers: Peers
     package let logger: Logger
@@ -26,7 +26,7 @@ package struct NodeEnvironment: Sendable {
     /// The local VMs whose current firewall rules are not loaded.
     package let firewallFaults = FirewallFaults()
 
-    package init(configuration: NodeConfiguration, registry: any MachineRegistry, peers: Peers, logger: Logger) {
+    package init(configuration: NodeSettings, registry: any MachineRegistry, peers: Peers, logger: Logger) {
         self.configuration = configuration
         self.registry = registry
         self.peers = peers
@@ -42,7 +42,7 @@ package protocol NodeComponent: NodePart {
 }
 
 extension NodeComponent {
-    package nonisolated var configuration: NodeConfiguration { environment.configuration }
+    package nonisolated var configuration: NodeSettings { environment.configuration }
     package nonisolated var registry: any MachineRegistry { environment.registry }
     package nonisolated var peers: Peers { environment.peers }
     package nonisolated var logger: Logger { environment.logger }

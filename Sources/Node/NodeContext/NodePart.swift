@@ -4,7 +4,7 @@ import Executors
 
 /// A part of the node: what it refuses, or fails at, names the node.
 package protocol NodePart: Sendable {
-    nonisolated var configuration: NodeConfiguration { get }
+    nonisolated var configuration: NodeSettings { get }
 }
 
 /// Carries something out to its end, also when whoever asked for it is gone.

@@ -22,13 +22,12 @@ package final class Peers: Sendable {
     private let identity: String
 
     /// - Throws: When this node's certificates cannot be used.
-    package init(configuration: NodeConfiguration) throws(APIError) {
+    package init(configuration: NodeSettings, cluster: String, nodes: [NodeAddress]) throws(APIError) {
         node = configuration.node
         port = configuration.apiPort
         identity = configuration.directories.identity
-        directory = Mutex(Directory(cluster: configuration.cluster, nodes: [], coordinator: configuration.node))
-        let coordinator = configuration.nodes.first?.name ?? configuration.node
-        try follow(cluster: configuration.cluster, nodes: configuration.nodes, coordinator: coordinator)
+        directory = Mutex(Directory(cluster: cluster, nodes: [], coordinator: configuration.node))
+        try follow(cluster: cluster, nodes: nodes, coordinator: nodes.first?.name ?? configuration.node)
     }
 
     /// Takes over what the cluster's configuration says. Clients of nodes that stay where they are keep their connections.

@@ -32,14 +32,14 @@ package struct HostCapabilities: Sendable {
     }
 
     /// - Throws: When there is no machine user, or QEMU cannot be asked.
-    package static func find(configuration: NodeConfiguration) async throws -> HostCapabilities {
+    package static func find(configuration: NodeSettings) async throws -> HostCapabilities {
         let user = try MachineUser(named: configuration.machineUser)
         let cpu = HostCPU(cpuinfo: try String(contentsOfFile: "/proc/cpuinfo", encoding: .utf8))
         let hypervisor = try await Hypervisor(
             Hypervisor.Host(
-                acceleration: configuration.acceleration ?? .auto, allowsVhostNet: configuration.vhostNet ?? true, cpu: cpu, user: user,
+                acceleration: configuration.acceleration, allowsVhostNet: configuration.vhostNet, cpu: cpu, user: user,
                 cache: configuration.directories.state + "/qemu-facts.json"))
-        let users = MachineUsers(like: user, in: configuration.machineIDs ?? .standard)
+        let users = MachineUsers(like: user, in: configuration.machineIDs)
         return HostCapabilities(machineUser: user, users: users, hypervisor: hypervisor, cpu: cpu)
     }
 

@@ -18,7 +18,7 @@ package struct HostPackages: HostOperations {
     private let folder: String
     private let node: NodeName
 
-    package init(_ configuration: NodeConfiguration) {
+    package init(_ configuration: NodeSettings) {
         folder = configuration.directories.state + "/host-update"
         node = configuration.node
     }

@@ -57,14 +57,16 @@ public struct NodeService: Service {
     let setup: SetupService
 
     /// - Throws: If the state directory cannot be used, or QEMU cannot be probed.
-    public init(configuration: NodeConfiguration, context: ClusterContext, logger: Logger) async throws {
+    public init(configuration: NodeSettings, context: ClusterContext, logger: Logger) async throws {
         self.context = context
         let (node, runtime) = (configuration.node, configuration.directories.runtime)
         // A new host has no state directory. QEMU's user must be able to traverse it to read its certificates.
         try FileManager.default.createDirectory(
             atPath: configuration.directories.state, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o755])
         try StateMigrations.run(for: context.settings, logger: logger)
-        let peers = try Peers(configuration: configuration)
+        let member = try context.folder.member()
+        let peers = try Peers(
+            configuration: configuration, cluster: member?.cluster.rawValue ?? "", nodes: member?.nodes ?? [configuration.ownAddress])
         host = try await HostCapabilities.find(configuration: configuration)
         hypervisorMonitor = HypervisorMonitor(hypervisor: host.hypervisor, node: node, context: context, logger: logger)
         let watchdog = WatchdogProcess(context.settings.watchdog, runtime: runtime, logger: logger)

@@ -143,7 +143,7 @@ public actor ValidationService: Service {
         error(.notFound, "Validation \(id) was not found on \(node). It was started on another node, or its report was deleted.")
     }
 
-    private nonisolated var configuration: NodeConfiguration { service.configuration }
+    private nonisolated var configuration: NodeSettings { service.configuration }
     private nonisolated var node: NodeName { configuration.node }
 
     private func error(_ code: APIError.Code, _ message: String) -> APIError { APIError(code, message, node: node) }

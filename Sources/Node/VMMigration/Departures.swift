@@ -18,7 +18,7 @@ package final class Departures: Sendable {
     package let pausePoint: MigrationPausePoint
     private let logger: Logger
 
-    package init(configuration: NodeConfiguration, jobs: JobRegistry, logger: Logger) {
+    package init(configuration: NodeSettings, jobs: JobRegistry, logger: Logger) {
         queue = Mutex(MigrationQueue(limit: configuration.outgoingMigrations))
         self.jobs = jobs
         history = MigrationHistory(stateFolder: configuration.directories.state)

@@ -137,9 +137,11 @@ struct Apusd: AsyncParsableCommand {
     }
 
     /// A node that may be a member: its state folder says so.
+    ///
+    /// - Returns: The settings with the addresses and certificates of the member, and the context of its cluster.
     private static func context(
         _ settings: NodeSettings, showing identity: ListenerIdentity, _ logger: Logger
-    ) throws -> (NodeConfiguration, ClusterContext) {
+    ) throws -> (NodeSettings, ClusterContext) {
         let folder = ClusterFolder(state: settings.directories.state)
         if try folder.tidy() { logger.notice("discarded the data of an incomplete cluster join") }
         let member = try folder.member()
@@ -149,8 +151,9 @@ struct Apusd: AsyncParsableCommand {
                 problem: "the node setting is \(settings.node), but this node is the member \(member.node) of cluster \(member.cluster). "
                     + "Correct the name. A cluster member cannot be renamed.")
         }
-        let own = NodeAddress(
-            name: settings.node, cluster: settings.addresses.cluster, migration: settings.addresses.migration)
+        var configuration = settings
+        configuration.directories.identity = folder.identity
+        let own = settings.ownAddress
         if let known = member?.nodes.first(where: { $0.name == own.name }), known != own {
             logger.warning(
                 """
@@ -160,9 +163,8 @@ struct Apusd: AsyncParsableCommand {
                 metadata: [
                     "node.yaml": "\(own.cluster) \(own.migration)", "cluster": "\(known.cluster) \(known.migration)",
                 ])
+            (configuration.addresses.cluster, configuration.addresses.migration) = (known.cluster, known.migration)
         }
-        let configuration = settings.configuration(
-            cluster: member?.cluster.rawValue ?? "", nodes: member?.nodes ?? [own], identity: folder.identity)
         let context = ClusterContext(
             settings: settings, folder: folder, shown: Shown(identity: identity), logger: logger)
         return (configuration, context)

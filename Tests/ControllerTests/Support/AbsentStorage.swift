@@ -13,7 +13,7 @@ import SharedDisks
 
 extension StorageAccess {
     /// The storage of a node that sees no disk.
-    static func absent(on configuration: NodeConfiguration, host: HostCapabilities) throws -> StorageAccess {
+    static func absent(on configuration: NodeSettings, host: HostCapabilities) throws -> StorageAccess {
         let (node, directories) = (configuration.node, configuration.directories)
         let context = ClusterContext(
             settings: NodeSettings(node: node, addresses: LocalAddresses(cluster: "", migration: ""), san: nil),

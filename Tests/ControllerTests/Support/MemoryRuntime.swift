@@ -23,7 +23,8 @@ extension MemoryRuntime {
     func tools(of node: TestNode = n1, in directory: String, clock: any NodeClock, sites: SiteState = SiteState()) throws -> MachineTools {
         var directories = NodeDirectories()
         (directories.state, directories.runtime) = (directory + "/state", directory + "/run")
-        let configuration = NodeConfiguration(cluster: "office", node: node.name, nodes: [], san: nil, directories: directories)
+        var configuration = NodeSettings(node: node.name, addresses: LocalAddresses(cluster: "127.0.0.1", migration: "127.0.0.1"), san: nil)
+        (configuration.directories, configuration.outgoingMigrations, configuration.incomingMigrations) = (directories, 2, 2)
         let user = MachineUser(name: "qemu", userID: 65_534, groupID: 65_534, groups: [])
         let cpu = HostCPU(cpuinfo: "")
         let facts = QEMUFacts(
@@ -33,7 +34,7 @@ extension MemoryRuntime {
             Hypervisor.Host(acceleration: .tcg, allowsVhostNet: false, cpu: cpu, user: user, cache: directory + "/facts"),
             status: Hypervisor.Status(facts: facts))
         let environment = NodeEnvironment(
-            configuration: configuration, registry: self, peers: try Peers(configuration: configuration), logger: silentLogger)
+            configuration: configuration, registry: self, peers: try Peers(configuration: configuration, cluster: "office", nodes: []), logger: silentLogger)
         let host = HostCapabilities(machineUser: user, users: MachineUsers(like: user, in: .standard), hypervisor: hypervisor, cpu: cpu)
         return MachineTools(
             environment: environment, storage: try .absent(on: configuration, host: host), host: host,

@@ -73,8 +73,7 @@ extension MembershipService: JoiningHost {
         try await stopEngine()
         try await context.engine.uninstall()
         do {
-            let own = NodeAddress(name: node, cluster: configuration.ownAddress.cluster, migration: configuration.ownAddress.migration)
-            try peers.follow(cluster: "", nodes: [own], coordinator: node)
+            try peers.follow(cluster: "", nodes: [configuration.ownAddress], coordinator: node)
             try context.shown.showFree(try context.free)
         } catch { throw translate(error, while: "Reverting to a standalone node") }
         logger.notice("left the cluster", metadata: ["cluster": "\(member.map { $0.cluster.rawValue } ?? "")"])

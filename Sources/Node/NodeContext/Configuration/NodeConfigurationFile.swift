@@ -137,16 +137,7 @@ public struct NodeConfigurationError: Error, CustomStringConvertible {
     public var description: String { "\(file): \(problem)" }
 }
 
-extension NodeConfiguration {
-    public var ownAddress: NodeAddress {
-        guard let address = nodes.first(where: { $0.name == node }) else {
-            preconditionFailure("a configuration that was loaded lists its own node \(node)")
-        }
-        return address
-    }
-}
-
-extension NodeConfiguration {
+extension NodeSettings {
     /// The reports of validations that this node keeps.
     package var reports: ReportFolder { ReportFolder(directories.state + "/reports") }
 }

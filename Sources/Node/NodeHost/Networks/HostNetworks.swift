@@ -45,7 +45,7 @@ package actor HostNetworks {
         var bytesPerSecond: UInt64 = 0
     }
 
-    package init(configuration: NodeConfiguration, registry: any MachineRegistry, logger: Logger) {
+    package init(configuration: NodeSettings, registry: any MachineRegistry, logger: Logger) {
         (node, self.registry, self.logger) = (configuration.node, registry, logger)
         orders = TakenUplinks(stateFolder: configuration.directories.state)
     }

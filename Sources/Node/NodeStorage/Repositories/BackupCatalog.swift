@@ -124,7 +124,7 @@ extension ResticRepository.OpenBackup {
     package func machine() throws -> VMDefinition { try VMDefinitionFile.parse(definition, fileName: "The definition in the backup") }
 }
 
-extension NodeConfiguration {
+extension NodeSettings {
     /// Where the backup is mounted that a machine is made of.
     package func restoringPlace(of machine: UUID) -> String { directories.runtime + "/restoring/\(machine)" }
     /// What the paths of sockets begin with at which the disks of a backup are shown. Each is its user's alone, who passes through their folder.

@@ -118,7 +118,7 @@ enum SystemCollector {
         return String(cString: name)
     }
 
-    private static func files(_ configuration: NodeConfiguration) -> [FileFacts] {
+    private static func files(_ configuration: NodeSettings) -> [FileFacts] {
         let directories = configuration.directories
         var files = [
             FileFacts(path: directories.state, expectedOwner: "root", expectedMode: 0o755, isRequired: true),

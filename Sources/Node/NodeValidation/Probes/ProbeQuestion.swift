@@ -24,7 +24,7 @@ struct Done: Codable, Sendable {}
 struct ProbeContext: Sendable {
     let run: UUID
     let node: NodeName
-    let configuration: NodeConfiguration
+    let configuration: NodeSettings
     /// This node's addresses, the second cluster network included.
     let addresses: LocalAddresses
     let host: HostCapabilities

@@ -39,7 +39,7 @@ struct MemoryLimitQuestion: ProbeQuestion {
     static let name = "memory-limit"
 
     func answer(_ context: ProbeContext) async throws -> Evidence {
-        guard context.configuration.memoryLimits != false else { return Evidence(isEnabled: false, problem: nil) }
+        guard context.configuration.memoryLimits else { return Evidence(isEnabled: false, problem: nil) }
         do { try await MachineScope.tryMemoryLimit() } catch { return Evidence(isEnabled: true, problem: "\(error)") }
         return Evidence(isEnabled: true, problem: nil)
     }

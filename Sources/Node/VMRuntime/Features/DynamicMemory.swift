@@ -114,7 +114,7 @@ final class DynamicMemory: VMFeature {
     static func applyLimits(
         _ vm: isolated some VMHandle, forMiB size: Int, of definition: VMDefinition, to process: MachineProcess
     ) async throws {
-        guard vm.configuration.memoryLimits != false else { return }
+        guard vm.configuration.memoryLimits else { return }
         let limits = MemoryLimits(of: definition, assignedMiB: size, acceleration: process.acceleration)
         try await vm.tools.launcher.limitMemory(of: process, running: definition, to: limits)
     }

@@ -57,22 +57,8 @@ public struct NodeSettings: Hashable, Sendable, Codable {
         memoryLimits = try container.decodeIfPresent(Bool.self, forKey: .memoryLimits) ?? memoryLimits
     }
 
-    /// What the node service is given once it is known which cluster this node belongs to.
-    ///
-    /// - Parameters:
-    ///   - identity: The folder of the certificates of that cluster.
-    ///   - nodes: Every member, this one included.
-    public func configuration(cluster: String, nodes: [NodeAddress], identity: String) -> NodeConfiguration {
-        var directories = directories
-        directories.identity = identity
-        var configuration = NodeConfiguration(
-            cluster: cluster, node: node, nodes: nodes, apiPort: apiPort, san: san, directories: directories, machineUser: machineUser,
-            machineIDs: machineIDs, outgoingMigrations: outgoingMigrations, incomingMigrations: incomingMigrations)
-        (configuration.acceleration, configuration.vhostNet) = (acceleration, vhostNet)
-        (configuration.vmMemory, configuration.memoryLimits) = (vmMemory, memoryLimits)
-        configuration.migrationConnections = migrationConnections
-        return configuration
-    }
+    /// The name and the addresses by which other nodes reach this one.
+    public var ownAddress: NodeAddress { NodeAddress(name: node, cluster: addresses.cluster, migration: addresses.migration) }
 }
 
 /// The IP addresses of a node, by network, as its administrator writes them.
