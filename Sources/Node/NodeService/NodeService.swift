@@ -6,6 +6,7 @@ import Executors
 import Failover
 import Foundation
 import Logging
+import Membership
 import NodeContext
 import NodeHost
 import NodeMonitoring

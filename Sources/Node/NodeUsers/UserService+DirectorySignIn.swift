@@ -122,7 +122,9 @@ extension UserService {
             changes.append(.report(node: nodeID, problem: check.problem))
         }
         for change in changes {
-            guard case .applied = await context.engine.submit(.changeDirectory(change: change), requestedBy: nil, within: .seconds(2)).outcome else {
+            guard
+                case .applied = await context.engine.submit(.changeDirectory(change: change), requestedBy: nil, within: .seconds(2)).outcome
+            else {
                 return logger.warning("cannot record the result of a directory check, retrying after the next check")
             }
         }

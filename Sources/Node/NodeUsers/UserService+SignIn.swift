@@ -51,7 +51,9 @@ extension UserService: SignInAuthority {
                 untoldSessions[id] = nil
                 continue
             }
-            guard case .applied = await context.engine.submit(.endSession(id: id, until: end), requestedBy: nil, within: .seconds(2)).outcome else {
+            guard
+                case .applied = await context.engine.submit(.endSession(id: id, until: end), requestedBy: nil, within: .seconds(2)).outcome
+            else {
                 return
             }
             untoldSessions[id] = nil

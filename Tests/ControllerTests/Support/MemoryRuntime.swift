@@ -34,7 +34,8 @@ extension MemoryRuntime {
             Hypervisor.Host(acceleration: .tcg, allowsVhostNet: false, cpu: cpu, user: user, cache: directory + "/facts"),
             status: Hypervisor.Status(facts: facts))
         let environment = NodeEnvironment(
-            configuration: configuration, registry: self, peers: try Peers(configuration: configuration, cluster: "office", nodes: []), logger: silentLogger)
+            configuration: configuration, registry: self, peers: try Peers(configuration: configuration, cluster: "office", nodes: []),
+            logger: silentLogger)
         let host = HostCapabilities(machineUser: user, users: MachineUsers(like: user, in: .standard), hypervisor: hypervisor, cpu: cpu)
         return MachineTools(
             environment: environment, storage: try .absent(on: configuration, host: host), host: host,

@@ -44,7 +44,8 @@ extension VolumeAccess {
         }
         if ports != place.state.nodes[place.node]?.initiatorPorts ?? [] {
             // The next round tries again.
-            guard case .applied = await context.engine.submit(.setInitiatorPorts(node: place.node, ports: ports), requestedBy: nil).outcome else {
+            guard case .applied = await context.engine.submit(.setInitiatorPorts(node: place.node, ports: ports), requestedBy: nil).outcome
+            else {
                 return
             }
         }
