@@ -560,7 +560,7 @@ interface LoadHistory {
 
 interface MachineLoad {
   cpu: number  // Utilization of the vCPUs, from 0 to 1.
-  memoryUsedBytes: number  // Memory that the guest reports as used, or else the host memory of the VM, up to its size. Absent from an older version.
+  memoryUsedBytes: number  // Memory that the guest reports as used, or else the host memory of the VM, up to its size.
   name: string
   readBytesPerSecond: number  // Disk read rate.
   receivedBytesPerSecond: number  // Network traffic that the guest receives.
@@ -706,35 +706,35 @@ interface NodeFacts {
   acceleration: Acceleration  // Accelerator, detected by starting a minimal guest.
   accelerationEvidence: string  // Why this accelerator is used.
   accelerationProblem?: string  // Why KVM does not work on a node that requires it. Such a node accepts no VMs.
-  accelerations: Acceleration[]  // Accelerators with which the node can receive a running VM. Older versions support only acceleration.
+  accelerations: Acceleration[]  // Accelerators with which the node can receive a running VM.
   acceptsPostCopy: boolean  // Whether the host kernel allows QEMU to receive post-copy migrations. See the sysctl vm.unprivileged_userfaultfd.
   apusVersion: string
   bridgeDelays?: Record<string, number>  // For each bridge with spanning tree enabled, the seconds until a VM that migrates to this node is reachable.
-  bridgeFaults?: Record<string, { kind: 'down' | 'detached' | 'blocked' | 'no-uplink', uplink?: string }>  // Bridges that are down or have no forwarding uplink, by name. A routed or host-only bridge has no uplink. Absent from older versions.
-  bridgeMTUs?: Record<string, number>  // The largest packet in bytes that each bridge and its uplinks carry, by bridge. Absent from older versions.
+  bridgeFaults?: Record<string, { kind: 'down' | 'detached' | 'blocked' | 'no-uplink', uplink?: string }>  // Bridges that are down or have no forwarding uplink, by name. A routed or host-only bridge has no uplink. Absent for none.
+  bridgeMTUs?: Record<string, number>  // The largest packet in bytes that each bridge and its uplinks carry, by bridge. Absent from Apus 0.5.0.
   bridges: string[]
   certificateWarning?: string  // The warning about a console certificate that expires soon. Absent for none.
-  condition?: { deviceFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, facilityFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, fenceDevices: Record<string, boolean>, firewallFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], memoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, missingFiles?: string[], repositoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, shareFaults?: Record<string, string>, standbyGenerations?: Record<string, number>, storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string, osdFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }, writeFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' } })[] }  // The state of its storage, links and fencing. Absent outside a cluster and from an older version.
+  condition?: { deviceFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, facilityFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, fenceDevices: Record<string, boolean>, firewallFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, hasWitnessAccess?: boolean, links: ({ isUp: boolean, kind: 'cluster' | 'storage' | 'uplink', name: string, target: string })[], memoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, missingFiles?: string[], repositoryFaults?: Record<string, { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }>, shareFaults?: Record<string, string>, standbyGenerations?: Record<string, number>, storesConfiguration: boolean, systemDiskProblem?: string, volumes: ({ access: 'registered' | 'unreserved' | 'pending' | 'failed', backend?: { canFence?: boolean, problems: ({ kind: 'unreachable' | 'inactive' | 'degraded' | 'full' | 'nearly-full' | 'unsafe-replicas' | 'cannot-fence' | 'no-statistics', message: string, remedy: string })[] }, disk: string, label: string, osdFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' }, writeFault?: { problem: string, remedy: string, severity: 'unknown' | 'degraded' | 'blocking' } })[] }  // The state of its storage, links and fencing. Absent outside a cluster.
   cpuAddressBits?: number  // Width of the host's physical addresses.
-  cpuFeatures?: string[]  // CPU features that are available to guests on this node, by their QEMU names. Absent from older versions.
+  cpuFeatures?: string[]  // CPU features that are available to guests on this node, by their QEMU names. Absent if unknown.
   cpuModels: string[]  // CPU models that the node's QEMU can run with this accelerator.
   cpuVendor?: string  // GenuineIntel or AuthenticAMD.
   disks: string[]  // Shared disks that the node is connected to.
   freeDevices?: Record<string, number>  // Number of usable devices that no VM holds, by device mapping. Absent if the node has no mapped devices.
-  isCompared: boolean  // Whether the VMs running on the node have been reconciled with the cluster configuration. Absent from older versions.
+  isCompared: boolean  // Whether the VMs running on the node have been reconciled with the cluster configuration.
   isQuarantined?: boolean  // True if the node is the last choice for a VM. Placement sets it from the configuration, and nodes do not report it.
-  layouts: number[]  // Device layouts that the node supports. Absent if it supports only layout 1.
+  layouts: number[]  // Device layouts that the node supports.
   machineTypes: string[]  // Versioned machine types that the node's QEMU supports.
   machinesRunning: number
   memoryAvailableMiB: number  // Memory available for a new VM. Excludes a host reserve and committed memory that VMs have not used yet.
-  memoryPromisedMiB?: number  // Memory committed to the running VMs, including QEMU overhead. Absent from older versions.
+  memoryPromisedMiB?: number  // Memory committed to the running VMs, including QEMU overhead. Absent for a user who sees only some VMs.
   memoryReclaimableMiB?: number  // Memory that the node can reclaim from VMs with dynamic memory, in addition to `memoryAvailableMiB`. Absent without such VMs.
   memoryTotalMiB: number
-  missingPackages: ('ovmf' | 'swtpm')[]  // Debian packages that some types of VMs need and that are not installed on the node. Absent from older versions.
-  networks?: Record<string, NetworkReach>  // Status of the VM networks on the node, by network name. Absent from older versions.
+  missingPackages: ('ovmf' | 'swtpm')[]  // Debian packages that some types of VMs need and that are not installed on the node.
+  networks?: Record<string, NetworkReach>  // Status of the VM networks on the node, by network name.
   node: string
   qemuVersion: string
-  reservedAddresses?: string[]  // IP addresses of the host and of its gateways, which only a router VM can use. Absent from older versions.
+  reservedAddresses?: string[]  // IP addresses of the host and of its gateways, which only a router VM can use. Absent from Apus 0.5.0.
   unlinkedBridges?: string[]  // Bridges whose uplink has no link.
   vhostNetProblem?: string  // Why VMs under KVM cannot use vhost-net.
 }
@@ -753,7 +753,7 @@ interface NodeInterface {
 
 interface NodeLoad {
   cpu: number  // CPU utilization of the node, from 0 to 1.
-  cpuCount: number  // The number of logical CPUs. Absent from an older version.
+  cpuCount: number  // The number of logical CPUs.
   history: number[]  // CPU utilization for each of the last 60 minutes, newest last. Shorter if the node service started recently.
   machines: MachineLoad[]  // VMs that are running on the node, sorted by name.
   memoryBytes: number
@@ -1269,7 +1269,7 @@ interface VMStatus {
   policy?: MachinePolicy  // High availability policy. Absent for the default policy, or if unknown.
   policyRevision?: string  // The revision of the policy.
   processID?: number
-  qemu?: { hasSharedMemory: boolean, isOutdated: boolean, version: string }  // The QEMU process of the VM. Absent if the VM has none, and from older versions.
+  qemu?: { hasSharedMemory: boolean, isOutdated: boolean, version: string }  // The QEMU process of the VM. Absent if the VM has none.
   replication?: { isLate: boolean, isStale?: boolean, role: ReplicationRole, site: string }  // Role in replication. Absent if the VM has no counterpart at another site.
   savedAt?: string  // Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.
   startupMemoryMiB?: number  // Smallest memory size with which the next start or failover can run a VM that has a minimum. Otherwise absent.
