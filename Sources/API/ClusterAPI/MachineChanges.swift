@@ -33,7 +33,7 @@ public struct DeletedMachineStatus: Hashable, Described {
     /// Total size of the VM's disks.
     public var byteCount: UInt64
     /// True if these are the previous disks of a VM that was restored in place.
-    public var isReplacedByRestore: Bool?
+    @OmittedIfFalse public var isReplacedByRestore = false
     /// End of the retention period. Until then, only a request that names the VM purges it.
     public var keptUntil: Date?
     /// True if the retention period has ended. Apus then purges the VM when it needs the space.
@@ -188,7 +188,7 @@ public enum RoomOrder: Hashable, Sendable, Codable {
     /// `reserve` is nil for ``ReserveUse/ifDepleted``.
     case extend(machine: VMName, disks: [String: UInt64], reserve: ReserveUse? = nil)
     /// Room on another volume for disks of a machine, as much as they have; for those that are there already none. Of disks in `sizes` so many bytes, also
-    /// on the same volume; an older version gives them what they have.
+    /// on the same volume.
     case move(machine: VMName, disks: [String], volume: String, sizes: [String: UInt64]? = nil)
     /// Room of a machine that nothing counts on goes back, and volumes show the rest under its name.
     case tidy(machine: VMName)

@@ -129,7 +129,10 @@ struct FaultToleranceRulesTests {
 
     @Test("A standby needs the accelerator and the CPU vendor of its source")
     mutating func compatibility() throws {
-        for id in [cluster.one, cluster.three] { cluster.facts[id]?.acceleration = .kvm }
+        for id in [cluster.one, cluster.three] {
+            cluster.facts[id]?.acceleration = .kvm
+            cluster.facts[id]?.accelerations = [.kvm]
+        }
         cluster.facts[cluster.one]?.cpuVendor = "GenuineIntel"
         cluster.facts[cluster.three]?.cpuVendor = "AuthenticAMD"
         let reason = try destination()
@@ -189,6 +192,6 @@ struct FaultToleranceRulesTests {
         }
         let (single, double) = (forecast([cluster.one]), forecast([cluster.one, cluster.two]))
         #expect(single?.keepsMemory == true)
-        #expect(double?.destination?.rawValue == "node3" && double?.keepsMemory == nil)
+        #expect(double?.destination?.rawValue == "node3" && double?.keepsMemory == false)
     }
 }

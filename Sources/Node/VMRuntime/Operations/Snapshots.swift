@@ -16,11 +16,11 @@ import VMProcess
 package enum Snapshots {
     /// Lists the snapshots without the lock, so that it neither waits for an operation nor disturbs one.
     package static func all(_ vm: isolated some VMHandle) async throws(APIError) -> [MachineSnapshot] {
-        // Replication may be writing to the images.
-        if await vm.registry.state?.machines[vm.name]?.isStandby == true { return [] }
+        // Replication may be writing to the images. It leaves those of a superseded VM alone until the failback makes it a replica.
+        if let entry = await vm.registry.state?.machines[vm.name], entry.isStandby, entry.replication?.role != .superseded { return [] }
         for _ in 0..<10 {
             let (machine, local) = (vm.stored.machine, vm.local)
-            if machine.isIncomplete == true { return [] }
+            if machine.isIncomplete { return [] }
             let result = await Result { () async throws in try await list(vm) }
             // An operation may have changed or moved the images during the read.
             guard vm.stored.machine == machine, vm.local === local else { continue }
@@ -172,7 +172,7 @@ package enum Snapshots {
 
     /// Removes what broke off, also of a machine that nobody gives orders for.
     static func finishInterrupted(_ vm: isolated some VMHandle) async {
-        guard vm.stored.machine.partialSnapshot != nil, vm.stored.machine.isIncomplete != true, await vm.obstacle(to: .snapshot) == nil
+        guard vm.stored.machine.partialSnapshot != nil, !vm.stored.machine.isIncomplete, await vm.obstacle(to: .snapshot) == nil
         else { return }
         do throws(APIError) {
             try await vm.withOperationLock(for: .snapshot, while: "Removing an incomplete snapshot") {
