@@ -27,11 +27,6 @@ actor ProbeSession {
         case "quiet": printsMessages = false
         case "leave": await group?.leave()
         case "quorum": try await connectVotequorum(words)
-        case "close-quorum":
-            await device?.stop()
-            device = nil
-            votequorum?.close()
-            votequorum = nil
         case "device":
             let device = ProbeDevice(name: words.first ?? "apus-disk", votequorum: try connected())
             try await device.start(vote: words.dropFirst().first.map { $0 == "1" } ?? false)

@@ -5,8 +5,6 @@ import Foundation
 /// `StoreWriter FOLDER SEED STEPS COUNT`: goes on with the sample log of a seed after some steps, and says which step was made durable, a
 /// line each, until COUNT are done or somebody kills it.
 ///
-/// `StoreWriter FOLDER COUNT measure`: how long a sync and changes of 1 KiB take on the disk of the folder.
-///
 /// `StoreWriter FOLDER SEED fill`: goes on until the disk is full, shows that nothing was lost and that it goes on once there is room.
 ///
 /// `StoreWriter FOLDER SEED fail STEPS BREAK MEND` and `StoreWriter FOLDER SEED resume STEPS`: see ``FailingDisk``.
@@ -22,9 +20,8 @@ struct Main {
     private static func run() async throws {
         let arguments = CommandLine.arguments
         guard arguments.count >= 4, let seed = UInt64(arguments[2]) else {
-            throw WriterError("usage: StoreWriter FOLDER SEED STEPS COUNT, StoreWriter FOLDER COUNT measure, StoreWriter FOLDER SEED fill")
+            throw WriterError("usage: StoreWriter FOLDER SEED STEPS COUNT, StoreWriter FOLDER SEED fill")
         }
-        if arguments[3] == "measure" { return try await Measurement(folder: arguments[1], count: Int(clamping: seed)).run(say) }
         if arguments[3] == "fill" { return try await fill(arguments[1], seed: seed) }
         if arguments.count == 7, arguments[3] == "fail", let steps = Int(arguments[4]) {
             let disk = FailingDisk(folder: arguments[1], seed: seed, breaking: arguments[5], mending: arguments[6])
