@@ -66,16 +66,9 @@ struct AdmissionTests {
 
     @Test("The tables in the manual match the rule")
     func manual() throws {
-        let page = Checkout.url("Docs/tasks.md")
-        let text = try String(contentsOf: page, encoding: .utf8)
-        let start = try #require(text.range(of: "<!-- admission tables -->\n")).upperBound
-        let end = try #require(text.range(of: "<!-- end of admission tables -->")).lowerBound
         let tables = [true, false].map { isBulk in table(VMActivity.allCases.filter { $0.isBulkCopy == isBulk }) }.joined(separator: "\n")
-        if ProcessInfo.processInfo.environment["APUS_WRITE_DOCS"] != nil {
-            try text.replacingCharacters(in: start..<end, with: tables).write(to: page, atomically: true, encoding: .utf8)
-        } else {
-            #expect(text[start..<end] == tables, "tasks.md is out of date: run this test with APUS_WRITE_DOCS=1.")
-        }
+        let page = Checkout.url("Docs/tasks.md")
+        try expectGenerated(tables, in: page, between: "<!-- admission tables -->\n", and: "<!-- end of admission tables -->")
     }
 
     private func table(_ activities: [VMActivity]) -> String {

@@ -32,15 +32,7 @@ struct AccessTableTests {
         let pages = try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)
             .filter { $0.pathExtension == "md" }
         let page = try #require(pages.first { (try? String(contentsOf: $0, encoding: .utf8))?.contains(Self.start) == true })
-        let text = try String(contentsOf: page, encoding: .utf8)
-        let from = try #require(text.range(of: Self.start)).upperBound
-        let to = try #require(text.range(of: Self.end, range: from..<text.endIndex)).lowerBound
-        let wanted = "\n" + Self.table + "\n"
-        if ProcessInfo.processInfo.environment["APUS_WRITE_DOCS"] != nil {
-            try text.replacingCharacters(in: from..<to, with: wanted).write(to: page, atomically: true, encoding: .utf8)
-        } else {
-            #expect(text[from..<to] == wanted, "\(page.lastPathComponent) is out of date: run this test with APUS_WRITE_DOCS=1.")
-        }
+        try expectGenerated("\n" + Self.table + "\n", in: page, between: Self.start, and: Self.end)
     }
 
     @Test("Nobody but nodes, root and administrators changes who belongs to the cluster, sees its secrets or names files")

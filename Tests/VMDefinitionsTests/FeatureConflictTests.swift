@@ -22,14 +22,7 @@ struct FeatureConflictTests {
         }
         let table = "| Feature | Cannot be combined with |\n|---|---|\n" + rows.joined()
         let page = Checkout.url("Docs/limits.md")
-        let text = try String(contentsOf: page, encoding: .utf8)
-        let start = try #require(text.range(of: "<!-- begin: feature conflicts -->\n")).upperBound
-        let end = try #require(text.range(of: "<!-- end: feature conflicts -->")).lowerBound
-        if ProcessInfo.processInfo.environment["APUS_WRITE_DOCS"] != nil {
-            try text.replacingCharacters(in: start..<end, with: table).write(to: page, atomically: true, encoding: .utf8)
-        } else {
-            #expect(text[start..<end] == table, "limits.md is out of date: run this test with APUS_WRITE_DOCS=1.")
-        }
+        try expectGenerated(table, in: page, between: "<!-- begin: feature conflicts -->\n", and: "<!-- end: feature conflicts -->")
     }
 
     private static let titles: [VMCapability: String] = [

@@ -100,17 +100,7 @@ struct SettingsTableTests {
                 + settings.filter { $0.type != .state }.map(row).joined()
         }
         let page = Checkout.url("Docs/vm-definitions.md")
-        let text = try String(contentsOf: page, encoding: .utf8)
-        let start = try #require(text.range(of: "<!-- begin: VM settings -->\n")).upperBound
-        let end = try #require(text.range(of: "<!-- end: VM settings -->")).lowerBound
-        if ProcessInfo.processInfo.environment["APUS_WRITE_DOCS"] != nil {
-            try text.replacingCharacters(in: start..<end, with: tables.joined(separator: "\n")).write(
-                to: page, atomically: true, encoding: .utf8)
-        } else {
-            #expect(
-                text[start..<end] == tables.joined(separator: "\n"),
-                "vm-definitions.md is out of date: run this test with APUS_WRITE_DOCS=1.")
-        }
+        try expectGenerated(tables.joined(separator: "\n"), in: page, between: "<!-- begin: VM settings -->\n", and: "<!-- end: VM settings -->")
     }
 
     private func row(_ setting: SettingInfo) -> String {
