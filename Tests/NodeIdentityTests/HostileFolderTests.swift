@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import NodeIdentity
@@ -33,7 +34,7 @@ struct HostileFolderTests {
 
     @Test("Every file, damaged in every way, is refused", arguments: files, 0..<damages.count)
     func damaged(file: String, damage: Int) throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         try writeNode(to: folder.path)
         let path = folder.path + "/" + file
         let text = try String(contentsOfFile: path, encoding: .utf8)
@@ -48,7 +49,7 @@ struct HostileFolderTests {
     }
 
     @Test("A missing file is named", arguments: files) func missing(file: String) throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         try writeNode(to: folder.path)
         try FileManager.default.removeItem(atPath: folder.path + "/" + file)
         let error = #expect(throws: IdentityError.self) { try NodeIdentity.load(from: folder.path, node: "n1", now: issuedAt) }
@@ -56,7 +57,7 @@ struct HostileFolderTests {
     }
 
     @Test("A FIFO or a folder in place of a file is refused at once", arguments: [true, false]) func notAFile(isFIFO: Bool) throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         try writeNode(to: folder.path)
         let path = folder.path + "/node-key.pem"
         try FileManager.default.removeItem(atPath: path)
@@ -68,7 +69,7 @@ struct HostileFolderTests {
 
     @Test("A key that others can read is refused", arguments: [("node-key.pem", 0o640), ("qemu/client-key.pem", 0o644)])
     func openKey(file: String, mode: Int) throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         try writeNode(to: folder.path)
         let path = folder.path + "/" + file
         try #require(chmod(path, mode_t(mode)) == 0)
@@ -78,7 +79,7 @@ struct HostileFolderTests {
     }
 
     @Test("Expired and not yet valid certificates are told apart") func clock() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         try writeNode(to: folder.path)
         let path = folder.path + "/node-cert.pem"
         let end = issuedAt.addingTimeInterval(2 * 365 * 86_400)
@@ -98,7 +99,7 @@ struct HostileFolderTests {
     }
 
     @Test("Files that belong elsewhere are refused", arguments: Mistake.allCases) func mixedUp(mistake: Mistake) throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         let authority = try writeNode(to: folder.path + "/n1")
         try authority.issueNodeCertificate(node: "n2", addresses: [], now: issuedAt).write(to: folder.path + "/n2")
         try writeNode(cluster: "lab", to: folder.path + "/foreign")

@@ -6,22 +6,6 @@ import Testing
 /// A moment far from now, so that nothing can pass by looking at the clock.
 let issuedAt = Date(timeIntervalSince1970: 1_900_000_000)
 
-/// A folder that is removed when the test ends.
-struct TemporaryFolder: ~Copyable {
-    let path: String
-
-    init() throws {
-        path = NSTemporaryDirectory() + "apus-identity-\(getpid())-\(UUID().uuidString)"
-        try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
-    }
-
-    deinit {
-        do { try FileManager.default.removeItem(atPath: path) } catch {
-            Issue.record("could not remove \(path): \(error)")
-        }
-    }
-}
-
 /// Writes the identity of node n1 of cluster lab and returns the authority.
 @discardableResult
 func writeNode(

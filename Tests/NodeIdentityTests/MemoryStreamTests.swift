@@ -30,7 +30,7 @@ struct MemoryStreamTests {
     ]
 
     @Test("Both ends prove who they are, or nothing is sent", arguments: cases) func stream(_ test: Case) async throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         // QEMU looks at the clock itself.
         let now = Date()
         let authority = try CertificateAuthority.create(cluster: "lab", now: now)
@@ -75,7 +75,7 @@ struct MemoryStreamTests {
     }
 
     @Test("QEMU does not start with a node's API certificate, which is from the other root") func wrongRoot() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         try writeNode(to: folder.path, at: Date())
         for (from, to) in [("node-cert.pem", "server-cert.pem"), ("node-key.pem", "server-key.pem")] {
             try replace("\(folder.path)/qemu/\(to)", with: String(contentsOfFile: folder.path + "/" + from, encoding: .utf8))

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import NodeIdentity
@@ -7,7 +8,7 @@ import Testing
 struct NodeIdentityTests {
     @Test("What was written is loaded and is the node's")
     func roundTrip() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         let authority = try writeNode(to: folder.path)
         let identity = try NodeIdentity.load(from: folder.path, node: "n1", now: issuedAt)
         #expect(identity.node == "n1")
@@ -24,13 +25,13 @@ struct NodeIdentityTests {
             ("qemu/client-key.pem", 0o640),
         ])
     func modes(file: String, expected: Int) throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         try writeNode(to: folder.path)
         #expect(try mode(of: folder.path + "/" + file) == expected)
     }
 
     @Test("QEMU's files belong to the machines' group") func group() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         let authority = try CertificateAuthority.create(cluster: "lab", now: issuedAt)
         try #require(getuid() == 0, "giving files to another group takes root")
         try authority.issueNodeCertificate(node: "n1", addresses: [], now: issuedAt).write(to: folder.path, machineGroup: 65_534)
@@ -43,7 +44,7 @@ struct NodeIdentityTests {
     }
 
     @Test("Writing again replaces everything and leaves no temporary file") func rewrite() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         try writeNode(to: folder.path)
         let before = try NodeIdentity.load(from: folder.path, node: "n1", now: issuedAt)
         try writeNode(to: folder.path)
@@ -57,7 +58,7 @@ struct NodeIdentityTests {
     }
 
     @Test("An authority that was stored goes on issuing") func storedAuthority() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         let authority = try CertificateAuthority(CertificateAuthority.create(cluster: "lab", now: issuedAt).files(), now: issuedAt)
         #expect(authority.cluster == "lab")
         try authority.issueNodeCertificate(node: "n2", addresses: ["fd00::12"], now: issuedAt).write(to: folder.path + "/n2")
@@ -65,7 +66,7 @@ struct NodeIdentityTests {
     }
 
     @Test("An administrator's certificate is not accepted as a node's") func administrator() throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         let authority = try CertificateAuthority.create(cluster: "lab", now: issuedAt)
         let issued = try authority.issueAdministratorCertificate(administrator: "ada", now: issuedAt)
         // Copied under a node's name it must not make its holder a node.

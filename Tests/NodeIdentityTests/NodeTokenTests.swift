@@ -1,5 +1,6 @@
 import Foundation
 import NodeIdentity
+import TestSupport
 import Testing
 
 @Suite("Tokens of nodes that shall join")
@@ -109,7 +110,7 @@ struct NodeTokenTests {
 struct RenewalTests {
     @Test("A folder changes from the old certificates to the new ones as a whole, and old ones go")
     func replaced() throws {
-        let root = try TemporaryFolder()
+        let root = try TemporaryPath.directory("identity")
         let folder = root.path + "/identity"
         let now = Date()
         let authority = try CertificateAuthority.create(cluster: "prod", now: now)
@@ -127,7 +128,7 @@ struct RenewalTests {
 
     @Test("It is due when a third of its life is left", arguments: [(0.0, false), (0.6, false), (0.7, true), (0.99, true)])
     func due(part: Double, isDue: Bool) throws {
-        let root = try TemporaryFolder()
+        let root = try TemporaryPath.directory("identity")
         let now = Date()
         try CertificateAuthority.create(cluster: "prod", now: now).issueNodeCertificate(node: "n1", addresses: [], now: now)
             .writeReplaceable(to: root.path + "/identity", machineGroup: nil)

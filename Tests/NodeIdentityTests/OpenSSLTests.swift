@@ -25,7 +25,7 @@ struct OpenSSLTests {
             ("qemu/ca-cert.pem", "admin-cert.pem", "sslclient", false), ("foreign/ca-cert.pem", "node-cert.pem", "sslserver", false),
         ])
     func chain(authority: String, certificate: String, purpose: String, expected: Bool) async throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         let root = folder.path
         let issuer = try writeNode(to: root)
         try writeNode(to: root + "/foreign")
@@ -40,7 +40,7 @@ struct OpenSSLTests {
     }
 
     @Test("Names and addresses are what a TLS client checks") func names() async throws {
-        let folder = try TemporaryFolder()
+        let folder = try TemporaryPath.directory("identity")
         let path = folder.path
         try writeNode(to: path)
         for (check, expected) in [
