@@ -121,13 +121,6 @@ struct ChangeTrackingTests {
     /// Runs a command at the second monitor of the VM on n1. It fails if QEMU's main loop is blocked.
     @discardableResult
     private func monitor(_ shell: ShellLab, _ command: String) async throws -> String {
-        let script = """
-            alarm 20;
-            my $monitor = IO::Socket::UNIX->new("/run/apus/machines/db/qmp-events.sock") or die "monitor: $!";
-            print $monitor '{"execute":"qmp_capabilities"}{"execute":"human-monitor-command","arguments":{"command-line":"\(command)"}}';
-            while (<$monitor>) { if (/"return": "/) { print; exit } }
-            exit 1
-            """
-        return try await shell.lab.nodes[0].check(["perl", "-MIO::Socket::UNIX", "-e", script])
+        try await shell.lab.nodes[0].monitor(of: "db", "human-monitor-command", #"{"command-line":"\#(command)"}"#, seconds: 20)
     }
 }

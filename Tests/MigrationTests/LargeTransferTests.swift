@@ -3,7 +3,6 @@ import ClusterModel
 import Foundation
 import Lab
 import LabTesting
-import Logging
 import NodeClient
 import QMP
 import Testing
@@ -22,11 +21,11 @@ struct LargeTransferTests {
             try await shell("echo '\(definition)' | $0 vm create -; $0 vm start \(vm.name)")
             let source = try await vm.client().machine(vm.name).owner == Stage.n1 ? Stage.n1 : Stage.n2
             let bitmaps: [String: UInt32] = ["backup.nightly.\(UUID())": 4 << 20, "backup.weekly.\(UUID())": 64 << 10]
-            for (name, size) in bitmaps { _ = try await execute(.bitmapAdd(name, to: "disk0", granularity: size), in: vm, on: source) }
+            for (name, size) in bitmaps { _ = try await vm.execute(.bitmapAdd(name, to: "disk0", granularity: size), on: source) }
             func check(on node: NodeName) async throws {
                 #expect(await vm.status(on: node)?.state == .running)
                 try await expectEventually(within: 30) {
-                    let found = try await execute(.queryNamedBlockNodes, in: vm, on: node).flatMap { $0.bitmaps ?? [] }
+                    let found = try await vm.execute(.queryNamedBlockNodes, on: node).flatMap { $0.bitmaps ?? [] }
                     return found.count == bitmaps.count && found.allSatisfy { $0.isRecording && bitmaps[$0.name ?? ""] == $0.granularity }
                 }
             }
@@ -46,7 +45,7 @@ struct LargeTransferTests {
                 let record = try await vm.migrate(to: node)
                 try #require(record.outcome == .completed, "\(record)")
                 #expect(try await vm.settle(within: 30).node == node)
-                let capabilities = try await execute(.queryMigrateCapabilities, in: vm, on: node)
+                let capabilities = try await vm.execute(.queryMigrateCapabilities, on: node)
                 #expect(capabilities.contains(.init(capability: .multifd, state: usesMultifd)))
             }
             try await vm.bring(to: Stage.n1)
@@ -75,13 +74,5 @@ struct LargeTransferTests {
         try await node.powerOn()
         try await node.waitForService(seconds: 90)
         try await stage.machine.quiet()
-    }
-
-    private func execute<Request: QMPCommand>(_ command: Request, in vm: MovingMachine, on node: NodeName) async throws -> Request.Reply {
-        let monitor = try await QMPClient.connect(
-            to: vm.folder(on: node) + "/qmp-events.sock", within: .seconds(30), logger: Logger(label: "test"))
-        let reply = try await monitor.execute(command)
-        await monitor.close()
-        return reply
     }
 }

@@ -3,7 +3,6 @@ import ClusterModel
 import Foundation
 import Lab
 import LabTesting
-import Logging
 import NodeClient
 import QMP
 import Testing
@@ -45,19 +44,11 @@ struct ReplacementTests {
         return try #require(try vm.processes(on: node).first)
     }
 
-    private func execute<Request: QMPCommand>(_ command: Request, in vm: MovingMachine, on node: NodeName) async throws -> Request.Reply {
-        let monitor = try await QMPClient.connect(
-            to: vm.folder(on: node) + "/qmp-events.sock", within: .seconds(30), logger: Logger(label: "test"))
-        let reply = try await monitor.execute(command)
-        await monitor.close()
-        return reply
-    }
-
     @Test("Memory is copied, and handed over once it is shared; traffic, filters and dirty bitmaps continue")
     func copyAndHandOver() async throws {
         try await withVM(61, isShared: false) { vm, node in
             let bitmap = "backup.nightly.\(UUID())"
-            _ = try await execute(.bitmapAdd(bitmap, to: "disk0", granularity: UInt32(65_536)), in: vm, on: node)
+            _ = try await vm.execute(.bitmapAdd(bitmap, to: "disk0", granularity: UInt32(65_536)), on: node)
             var processes = [try await settledProcess(of: vm, on: node)]
             let startedAt = try await vm.client().machine(vm.name).guest?.startedAt
             let traffic = try await Traffic(vm.lab, to: vm)
@@ -72,7 +63,7 @@ struct ReplacementTests {
             for echo in seen.echo { #expect(echo.errors == 0, "\(echo)") }
             #expect(Set(processes).count == processes.count)
             #expect(try await vm.client().machine(vm.name).guest?.startedAt == startedAt)
-            let bitmaps = try await execute(.queryNamedBlockNodes, in: vm, on: node).flatMap { $0.bitmaps ?? [] }
+            let bitmaps = try await vm.execute(.queryNamedBlockNodes, on: node).flatMap { $0.bitmaps ?? [] }
             #expect(bitmaps.map(\.name) == [bitmap] && bitmaps.allSatisfy { $0.isRecording && $0.dirtyBytes > 0 }, "\(bitmaps)")
 
             // After an odd number of replacements, the adapter has its other tap.

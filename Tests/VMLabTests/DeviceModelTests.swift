@@ -107,7 +107,7 @@ struct DeviceModelTests {
         try await wait(for: .ioError, in: shell)
         try await shell.refuse("apus vm migrate db --to n2", with: "PVSCSI")
         try await setDrive("disk0", in: shell)
-        try await execute("blockdev-del", #"{"node-name":"fault"}"#, in: shell)
+        try await shell.lab.nodes[0].monitor(of: "db", "blockdev-del", #"{"node-name":"fault"}"#)
         try await wait(for: .running, in: shell)
     }
 
@@ -119,27 +119,15 @@ struct DeviceModelTests {
     /// Makes all writes to the first disk fail on n1.
     private func insertFault(in shell: ShellLab) async throws {
         let node = #"{"driver":"blkdebug","node-name":"fault","image":"disk0","inject-error":[{"event":"none","iotype":"write"}]}"#
-        try await execute("blockdev-add", node, in: shell)
+        try await shell.lab.nodes[0].monitor(of: "db", "blockdev-add", node)
         try await setDrive("fault", in: shell)
     }
 
     private func setDrive(_ node: String, in shell: ShellLab) async throws {
-        try await execute("qom-set", #"{"path":"/machine/peripheral/disk0","property":"drive","value":"\#(node)"}"#, in: shell)
+        try await shell.lab.nodes[0].monitor(of: "db", "qom-set", #"{"path":"/machine/peripheral/disk0","property":"drive","value":"\#(node)"}"#)
     }
 
     private func wait(for state: VMRunState, in shell: ShellLab) async throws {
         try await requireEventually(within: 60, every: 200, "\(state)") { try await shell.client.machine(name).state == state }
-    }
-
-    /// Runs a command on the second monitor of the QEMU on n1.
-    private func execute(_ command: String, _ arguments: String, in shell: ShellLab) async throws {
-        let script = #"""
-            my $monitor = IO::Socket::UNIX->new("/run/apus/machines/db/qmp-events.sock") or die "monitor: $!";
-            print $monitor '{"execute":"qmp_capabilities"}', $ARGV[0];
-            while (<$monitor>) { if (/"lab-test"/) { print; last } }
-            """#
-        let request = #"{"execute":"\#(command)","id":"lab-test","arguments":\#(arguments)}"#
-        let result = try await shell.lab.nodes[0].exec(["perl", "-MIO::Socket::UNIX", "-e", script, request])
-        try #require(result.output.contains(#""return""#), "\(result)")
     }
 }

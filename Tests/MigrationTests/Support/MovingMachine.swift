@@ -3,7 +3,9 @@ import ClusterModel
 import Foundation
 import Lab
 import LabTesting
+import Logging
 import NodeClient
+import QMP
 import Testing
 
 /// A VM of a ``Stage``.
@@ -179,6 +181,15 @@ extension MovingMachine {
     /// Moves it and waits for the end.
     func migrate(to node: NodeName, _ kind: MigrationKind = .live) async throws -> MigrationRecord {
         try await record(of: start(order(to: node, kind)), within: 60)
+    }
+
+    /// Runs a command on the second monitor of the VM's QEMU on a node.
+    func execute<Request: QMPCommand>(_ command: Request, on node: NodeName) async throws -> Request.Reply {
+        let monitor = try await QMPClient.connect(
+            to: folder(on: node) + "/qmp-events.sock", within: .seconds(30), logger: Logger(label: "test"))
+        let reply = try await monitor.execute(command)
+        await monitor.close()
+        return reply
     }
 
     /// Lets the guest switch itself off, as somebody at its console would.

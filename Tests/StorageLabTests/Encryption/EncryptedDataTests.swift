@@ -212,14 +212,7 @@ struct EncryptedDataTests {
     /// Writes through the guest's device, at the second monitor of the VM.
     private func overwriteMarkerData(_ shell: ShellLab) async throws {
         let command = #"qemu-io -d /machine/peripheral/disk0/virtio-backend \"write 8M 24M\""#
-        let script = """
-            alarm 120;
-            my $monitor = IO::Socket::UNIX->new("/run/apus/machines/db/qmp-events.sock") or die "monitor: $!";
-            print $monitor '{"execute":"qmp_capabilities"}{"execute":"human-monitor-command","arguments":{"command-line":"\(command)"}}';
-            while (<$monitor>) { exit if /"return": "/ }
-            exit 1
-            """
-        try await shell.lab.nodes[0].check(["perl", "-MIO::Socket::UNIX", "-e", script])
+        try await shell.lab.nodes[0].monitor(of: "db", "human-monitor-command", #"{"command-line":"\#(command)"}"#)
     }
 
     private func openFiles(of process: Int32, containing text: String) throws -> [String] {
