@@ -25,23 +25,23 @@ struct FirewallFailoverTests {
                 printf 'name: web\\ntags: [web]\\nmemory: 64 MiB\\ndisks: [{ name: root, size: 8 MiB }]\\nnetworks: [{ name: lan, bridge: br0 }]\\n' >web.yaml
                 apus vm create web.yaml; apus vm start web --on n1; apus vm set web prefer=n1,n2 owners=n1,n2
                 """)
-            try await wait(in: shell, for: "protected, restarts on n2", command: "apus vm show web")
+            try await shell.wait(for: "protected, restarts on n2", command: "apus vm show web")
             try await shell.run(breakNft, on: 1)
             try await setRules("in accept tcp port 22")
-            try await wait(in: shell, for: "dport 22", command: "nft list ruleset")
+            try await shell.wait(for: "dport 22", command: "nft list ruleset")
 
             // The node may not have run its trial yet. Then the load itself rejects the migration.
             let refusal = try await shell.run("apus vm migrate web --to n2 2>&1", succeeds: false)
             #expect(refusal.contains(/n2 cannot load .*(firewall rules|sender filter)/), "\(refusal)")
-            try await wait(in: shell, for: "n2 cannot load VM firewall rules", "exit 2")
+            try await shell.wait(for: "n2 cannot load VM firewall rules", "exit 2")
             #expect(try await shell.run("apus vm migrate web --to n2 2>&1", succeeds: false).contains("cannot load VM firewall rules"))
             try await shell.run("apus vm set web owners=n1,n2,n3")
-            try await wait(in: shell, for: "restarts on n3", command: "apus vm show web")
+            try await shell.wait(for: "restarts on n3", command: "apus vm show web")
 
             // A failed reload on the owner keeps the VM and its previous rules.
             try await shell.run(breakNft)
             try await setRules("in accept tcp port 443")
-            try await wait(in: shell, for: "n1 cannot load the current firewall rules of web")
+            try await shell.wait(for: "n1 cannot load the current firewall rules of web")
             #expect(try await shell.client.call(Endpoints.vmFirewall, VMName("web")).problem?.contains("nft failed") == true)
 
             // The default filters also fail closed: at a start, and for a new adapter.
@@ -53,24 +53,11 @@ struct FirewallFailoverTests {
             let (web, plain) = (try await shell.client.machine(VMName("web")), try await shell.client.machine(VMName("plain")))
             #expect(web.machine.definition.interfaces.map(\.isGuarded) == [true] && plain.processID == nil)
             try await shell.run("umount /usr/sbin/nft")
-            try await wait(in: shell, for: "dport 443", command: "nft list ruleset")
+            try await shell.wait(for: "dport 443", command: "nft list ruleset")
 
             try await shell.lab.nodes[0].powerOff()
-            let client = NodeClient(socketPath: shell.lab.nodes[2].apiSocket).waiting(.seconds(60))
-            var statuses: [VMStatus] = []
-            try await expectEventually(within: 240, every: 1_000, "\(statuses.map { "\($0.state) \($0.note ?? "")" })") {
-                statuses = try await client.machines()
-                return statuses.contains { $0.state == .running && $0.owner?.rawValue == "n3" }
-            }
+            try await shell.expectRunningVM(on: shell.lab.nodes[2])
             #expect(try await shell.run("nft list ruleset", on: 2).contains("dport 443"))
-        }
-    }
-
-    private func wait(in shell: ShellLab, for texts: String..., command: String = "apus cluster protection") async throws {
-        var output = ""
-        try await requireEventually(within: 180, every: 1_000, "\(texts): \(output)") {
-            output = try await shell.run("\(command) && echo exit 0 || echo exit $?")
-            return texts.allSatisfy { output.contains($0) }
         }
     }
 }

@@ -147,11 +147,7 @@ struct PassthroughLabTests {
     }
 
     private func requireRunning(_ guest: GuestMachine, on node: NodeName, sourceLocation: SourceLocation = #_sourceLocation) async throws {
-        var status: VMStatus?
-        try await requireEventually(within: 120, every: 300, "\(String(describing: status?.note))", sourceLocation: sourceLocation) {
-            status = await guest.seen(from: node)
-            return status?.state == .running && status?.owner == node
-        }
+        try await guest.waitForStatus(from: node, within: 120, sourceLocation: sourceLocation) { $0.state == .running && $0.owner == node }
     }
 
     private func requireOwner(of files: [String], is guest: GuestMachine, sourceLocation: SourceLocation = #_sourceLocation) async throws {

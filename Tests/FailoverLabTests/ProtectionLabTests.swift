@@ -15,7 +15,7 @@ struct ProtectionLabTests {
             #expect(try await shell.run("apus vm show web").contains("protected, restarts on n2"))
             #expect(try await shell.run("apus cluster protection --socket $PWD/missing.sock || echo exit $?").contains("exit 3"))
             try await shell.run("apus node pause n2")
-            try await wait(forExitCode: 2, in: shell)
+            try await shell.wait(for: "exit 2", within: 90)
             #expect(try await shell.run("apus cluster status").contains("If n1 fails, web would not fail over."))
             #expect(try await shell.run("apus vm show web").contains("n2 is paused"))
             #expect(try await shell.run("apus validate --tests cluster/policies || true").contains("web would not fail over"))
@@ -40,7 +40,7 @@ struct ProtectionLabTests {
                 try await checkAcknowledgment(isAccepted: network == .migration, in: shell)
                 try await stage.node(n2).restore(network)
                 try await wait(forEvents: ["protection-lost", "protection-restored"], about: kind, in: stage)
-                try await wait(forExitCode: 0, in: shell)
+                try await shell.wait(for: "exit 0", within: 90)
             }
             try await expectEventually(within: 90, "the acknowledgment of the repaired link expires") {
                 try await shell.run("apus events").contains("An acknowledgment expired")
@@ -69,16 +69,8 @@ struct ProtectionLabTests {
                 apus vm create web.yaml
                 apus vm start web
                 """)
-            try await wait(forExitCode: 0, in: shell)
+            try await shell.wait(for: "exit 0", within: 90)
             try await body(stage, shell)
-        }
-    }
-
-    private func wait(forExitCode code: Int, in shell: ShellLab) async throws {
-        var output = ""
-        try await requireEventually(within: 90, every: 500, "\(output)") {
-            output = try await shell.run("apus cluster protection && echo exit 0 || echo exit $?")
-            return output.contains("exit \(code)")
         }
     }
 

@@ -25,13 +25,13 @@ struct StandbyLabTests {
             try await stage.settle()
             try await stage.lab.makeVolume()
             try await shell.run(createVM)
-            try await wait(in: shell, for: "exit 0")
+            try await shell.wait(for: "exit 0")
             try await bridges(shell)
 
             try await array.order("refuse on=write lun=2")
-            try await wait(in: shell, for: "n2 cannot write to the volume", "exit 2")
+            try await shell.wait(for: "n2 cannot write to the volume", "exit 2")
             try await array.order("clear")
-            try await wait(in: shell, for: "exit 0")
+            try await shell.wait(for: "exit 0")
             try await fenceDevice(shell, stage)
         }
     }
@@ -42,14 +42,14 @@ struct StandbyLabTests {
             ("br0 down", "br0 up", "The bridge br0 on n2 is down"),
         ] {
             try await shell.run("ip link set \(fault)", on: 1)
-            try await wait(in: shell, for: text, "exit 2")
+            try await shell.wait(for: text, "exit 2")
             try await shell.run("ip link set \(repair)", on: 1)
-            try await wait(in: shell, for: "exit 0")
+            try await shell.wait(for: "exit 0")
         }
         // A bridge that never had an uplink is host-only.
         for node in 0..<2 { try await shell.run("ip link add br1 up type bridge", on: node) }
         try await shell.run("sed 's/web/private/; s/br0/br1/' web.yaml >private.yaml; apus vm create private.yaml; apus vm start private")
-        try await wait(in: shell, for: "exit 0")
+        try await shell.wait(for: "exit 0")
     }
 
     private func fenceDevice(_ shell: ShellLab, _ stage: ClusterStage) async throws {
@@ -64,11 +64,11 @@ struct StandbyLabTests {
         try await shell.run("apus node fencing n1 --test", succeeds: false)
         try await stage.node(n2).reconfigure { $0 }
         try await stage.settle()
-        try await wait(in: shell, for: "It failed on n2.", "exit 1")
+        try await shell.wait(for: "It failed on n2.", "exit 1")
         try await set(password: "also wrong")
         #expect(try await shell.run("apus cluster protection", succeeds: false).contains("It failed on n2."))
         try await set(password: LabNode.boardPassword)
-        try await wait(in: shell, for: "exit 0")
+        try await shell.wait(for: "exit 0")
     }
 
     @Test("A node that misses one OSD is avoided, and does not block the fence", .timeLimit(.minutes(15)))
@@ -76,32 +76,19 @@ struct StandbyLabTests {
         let ceph = CephOptions(isHyperconverged: true)
         try await ShellLab.with(in: "/var/lib/apus", csvGiB: 1, nodes: 3, storage: .ceph, ceph: ceph) { shell in
             try await shell.run(createVM)
-            try await wait(in: shell, for: "protected, restarts on n2", command: "apus vm show web")
+            try await shell.wait(for: "protected, restarts on n2", command: "apus vm show web")
             // As long as the OSD of n3 holds only replicas, no I/O of n2 notices the fault.
             try await shell.lab.ceph().admin(["osd", "primary-affinity", "osd.2", "0"])
             // The OSDs run in the group 64045, and keep their connections.
             let address = try #require(shell.lab.nodes[2].address(on: .storage))
             let rule = "meta skgid != 64045 ip daddr \(address) tcp dport 6800-7300 drop"
             try await shell.run("nft 'table ip block { chain out { type filter hook output priority 0; \(rule); }; }'", on: 1)
-            try await wait(in: shell, for: "n2 cannot reach osd.2,")
-            try await wait(in: shell, for: "protected, restarts on n3", command: "apus vm show web")
+            try await shell.wait(for: "n2 cannot reach osd.2,")
+            try await shell.wait(for: "protected, restarts on n3", command: "apus vm show web")
 
             try await shell.lab.ceph().admin(["osd", "primary-affinity", "osd.2", "1"])
             try await shell.lab.nodes[0].powerOff()
-            let client = NodeClient(socketPath: shell.lab.nodes[2].apiSocket).waiting(.seconds(60))
-            var statuses: [VMStatus] = []
-            try await expectEventually(within: 240, every: 1_000, "\(statuses.map { "\($0.state) \($0.note ?? "")" })") {
-                statuses = try await client.machines()
-                return statuses.contains { $0.state == .running && $0.owner?.rawValue == "n3" }
-            }
-        }
-    }
-
-    private func wait(in shell: ShellLab, for texts: String..., command: String = "apus cluster protection") async throws {
-        var output = ""
-        try await requireEventually(within: 180, every: 1_000, "\(texts): \(output)") {
-            output = try await shell.run("\(command) && echo exit 0 || echo exit $?")
-            return texts.allSatisfy { output.contains($0) }
+            try await shell.expectRunningVM(on: shell.lab.nodes[2])
         }
     }
 }

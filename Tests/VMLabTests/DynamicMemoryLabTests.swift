@@ -179,10 +179,6 @@ struct DynamicMemoryLabTests {
     }
 
     private func wait(for vm: GuestMachine, on node: NodeName = ClusterStage.n1, until condition: (VMStatus) -> Bool) async throws {
-        var status: VMStatus?
-        try await requireEventually(within: 240, every: 500, "\(String(describing: status))") {
-            status = await vm.seen(from: node)
-            return status.map(condition) ?? false
-        }
+        try await vm.waitForStatus(from: node, within: 240, condition)
     }
 }

@@ -41,24 +41,17 @@ struct HotAddTests {
         let vm = GuestMachine(try MachinesTrait.get().stage, number: 2, guest: .linux, isThin: true)
         let client = try vm.client(ClusterStage.n1).waiting(.seconds(120))
         func run(_ command: String) async throws -> String { try await vm.run(command, on: vm.settle(within: 120).node) }
-        func wait(until condition: (VMStatus) -> Bool) async throws {
-            var status: VMStatus?
-            try await requireEventually(within: 180, every: 500, "\(String(describing: status))") {
-                status = await vm.seen(from: ClusterStage.n1)
-                return status.map(condition) ?? false
-            }
-        }
         try await vm.create(bootsFromDisk: false)
         try await vm.edit { ($0.maxMemoryMiB, $0.maxVCPUs) = (512 << 10, 4) }
         try await vm.bring(to: ClusterStage.n1)
-        try await wait { $0.guest?.memory != nil }
+        try await vm.waitForStatus(within: 180) { $0.guest?.memory != nil }
 
         let refusal = await #expect(throws: APIError.self) { try await vm.edit { $0.memoryMiB = 524_288 } }
         #expect(refusal?.message.contains("of memory free") == true)
         try await vm.edit { ($0.memoryMiB, $0.vcpus) = (512, 2) }
-        try await wait { $0.guest?.unusedResources == UnusedResources(vcpus: 1, memoryMiB: 256) }
+        try await vm.waitForStatus(within: 180) { $0.guest?.unusedResources == UnusedResources(vcpus: 1, memoryMiB: 256) }
         _ = try await run("for f in /sys/devices/system/*/*/online; do echo 1 >$f; done")
-        try await wait { $0.guest?.memory != nil && $0.guest?.unusedResources == nil }
+        try await vm.waitForStatus(within: 180) { $0.guest?.memory != nil && $0.guest?.unusedResources == nil }
 
         // New pages come from the module, which is the guest's highest zone.
         _ = try await run("cp /bin/busybox /data")
@@ -73,7 +66,7 @@ struct HotAddTests {
         _ = try await client.call(Endpoints.takeSnapshot, vm.name, body: request)
 
         try await vm.stage.node(ClusterStage.n2).powerOff()
-        try await wait { $0.owner == ClusterStage.n1 && ($0.guest?.memory?.totalMiB ?? 0) > 300 }
+        try await vm.waitForStatus(within: 180) { $0.owner == ClusterStage.n1 && ($0.guest?.memory?.totalMiB ?? 0) > 300 }
         try await vm.stage.node(ClusterStage.n2).powerOn()
         try await vm.stage.settle()
         #expect(try await run("nproc") == "2")

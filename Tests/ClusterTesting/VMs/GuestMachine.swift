@@ -101,6 +101,17 @@ extension GuestMachine {
         throw MissedDeadline("It does not come to rest: \(await story())")
     }
 
+    /// Waits until the status that a node reports for the VM satisfies a condition.
+    func waitForStatus(
+        from node: NodeName = n1, within seconds: Double, sourceLocation: SourceLocation = #_sourceLocation, _ condition: (VMStatus) -> Bool
+    ) async throws {
+        var status: VMStatus?
+        try await requireEventually(within: seconds, every: 500, "\(String(describing: status))", sourceLocation: sourceLocation) {
+            status = await seen(from: node)
+            return status.map(condition) ?? false
+        }
+    }
+
     // MARK: Acting
 
     /// Mends its cluster: a test that failed may have left the network cut.
