@@ -208,6 +208,13 @@ final class ClusterStage: LabStage {
     }
 
     func powerOff(_ names: [NodeName]) async throws { for name in names { try await node(name).powerOff() } }
+    /// Cuts the power of nodes concurrently, so that none of them notices the loss of another.
+    func powerOffAtOnce(_ names: [NodeName]) async throws {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            for name in names { group.addTask { try await self.powerOff([name]) } }
+            try await group.waitForAll()
+        }
+    }
     /// All at the same time, as after a power cut.
     func powerOn(_ names: [NodeName]) async throws {
         for name in names where try !node(name).isRunning { try await node(name).powerOn() }

@@ -45,9 +45,7 @@ struct FourNodeTests {
             let holder = try await stage.holder()
             let lost = [holder, stage.others(holder)[0]]
             let left = stage.nodes.filter { !lost.contains($0) }
-            async let first: Void = stage.powerOff([lost[0]])
-            async let second: Void = stage.powerOff([lost[1]])
-            _ = try await (first, second)
+            try await stage.powerOffAtOnce(lost)
             try await stage.wait(open: left, "half lost with the holder")
         }
     }

@@ -33,9 +33,7 @@ struct ThreeNodeTests {
     func twoAtOnce() async throws {
         try await story { stage in
             let (n1, n2, n3) = (stage.nodes[0], stage.nodes[1], stage.nodes[2])
-            async let first: Void = stage.powerOff([n2])
-            async let second: Void = stage.powerOff([n3])
-            _ = try await (first, second)
+            try await stage.powerOffAtOnce([n2, n3])
             try await stage.decided(open: [], closed: [n1], "alone")
             try await stage.powerOn([n3])
             try await stage.wait(open: [n1, n3], "one returned")
@@ -105,10 +103,7 @@ struct ThreeNodesAndDiskTests {
         try await story { stage in
             let (n1, n2, n3) = (stage.nodes[0], stage.nodes[1], stage.nodes[2])
             // At once: no node may see another go, or the votes would follow.
-            try await withThrowingTaskGroup(of: Void.self) { group in
-                for node in stage.nodes { group.addTask { try await stage.powerOff([node]) } }
-                try await group.waitForAll()
-            }
+            try await stage.powerOffAtOnce(stage.nodes)
             try await stage.lab.split(.cluster, into: [[n1, n2], [n3]])
             try await stage.powerOn(stage.nodes)
             for node in [n1, n2] { try await stage.node(node).cut(.storage) }
@@ -135,9 +130,7 @@ struct ThreeNodesAndDiskTests {
     @Test("two of three nodes at once, the disk among those that are left: nobody goes on")
     func twoAtOnce() async throws {
         try await story { stage in
-            async let first: Void = stage.powerOff([stage.nodes[0]])
-            async let second: Void = stage.powerOff([stage.nodes[1]])
-            _ = try await (first, second)
+            try await stage.powerOffAtOnce([stage.nodes[0], stage.nodes[1]])
             try await stage.decided(open: [], closed: [stage.nodes[2]], "one and the disk")
         }
     }

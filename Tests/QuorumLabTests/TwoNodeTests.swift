@@ -120,9 +120,7 @@ struct TwoNodeTests {
     @Test("both nodes lose power at once")
     func powerCut() async throws {
         try await story { stage in
-            async let first: Void = stage.powerOff([stage.nodes[0]])
-            async let second: Void = stage.powerOff([stage.nodes[1]])
-            _ = try await (first, second)
+            try await stage.powerOffAtOnce(stage.nodes)
             try await stage.powerOn(stage.nodes)
             try await stage.settle()
         }

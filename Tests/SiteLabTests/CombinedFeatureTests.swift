@@ -52,7 +52,7 @@ struct CombinedFeatureTests {
             // The probes can fail: they find the data after a decryption, and reach the closed port after a rule has opened it.
             try await dr.apus("replica commit web1 --yes")
             try await dr.apus("vm decrypt web1 --yes")
-            #expect(try await dr.volumeContains(CombinedGuest.marker))
+            #expect(try await dr.lab.volumeContains(CombinedGuest.marker))
             try await dr.apus("vm firewall add web1 in accept tcp port \(CombinedGuest.closedPort)")
             try await expectEventually(within: 60) { try await vm.accepts(port: CombinedGuest.closedPort, at: dr) }
         }

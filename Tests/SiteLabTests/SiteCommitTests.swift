@@ -15,18 +15,18 @@ struct SiteCommitTests {
             let (hq, dr) = (sites.hq, sites.dr)
             // root stays thick, data is thin, and the replica of extra is converted.
             let guest = try await sites.guest(1, type: .linux) { $0.disks.append(VMDisk(name: "extra", byteCount: 16 << 20)) }
-            try await write("old", in: guest, at: hq)
+            try await guest.write("old", at: hq)
             try await guest.replicate(every: "1h")
             _ = try await dr.client().call(Endpoints.convertDisks, guest.name, body: ConvertDisksRequest(isThin: true, disks: ["extra"]))
-            try await write("new", in: guest, at: hq)
+            try await guest.write("new", at: hq)
             try await hq.apus("replica sync web1")
             try await hq.powerOff()
             let points = try await guest.points(at: dr).map(\.id)
             let (old, new) = (try #require(points.first), try #require(points.last))
 
             #expect(try await dr.apus("replica failover web1 --point \(old) --yes").contains("apus replica commit"))
-            try await expect("old", in: guest, at: dr)
-            try await write("bad", in: guest, at: dr)
+            try await guest.expect("old", at: dr)
+            try await guest.write("bad", at: dr)
             let process = guest.processes(at: dr)
             try await dr.apus("replica failover web1 --point \(old) --yes")
             #expect(guest.processes(at: dr) == process, "A repeated command must not discard the guest's writes.")
@@ -36,11 +36,11 @@ struct SiteCommitTests {
             let other = try dr.node(guest.node(at: dr)?.name.rawValue == "n1" ? "n2" : "n1").name
             try await dr.apus("vm migrate web1 --to \(other)")
             try await dr.stage.powerOff([other])
-            try await expect("bad", in: guest, at: dr)
+            try await guest.expect("bad", at: dr)
             #expect(try await guest.points(at: dr).map(\.id) == points)
             try await dr.apus("replica test web1 --point \(new)")
             let copy = try await dr.client().machine(VMName(unchecked: "web1-test")).machine.definition
-            try await expect("new", in: SiteGuest(sites: sites, name: copy.name, id: copy.id, address: guest.address), at: dr)
+            try await SiteGuest(sites: sites, name: copy.name, id: copy.id, address: guest.address).expect("new", at: dr)
             try await dr.apus("replica test web1 --stop")
 
             // Reverse replication must notice a switch.
@@ -53,20 +53,10 @@ struct SiteCommitTests {
             try await dr.refuse("vm migrate web1 --to hq/", with: "apus replica commit web1")
             try await dr.apus("replica commit web1 --yes")
             try await dr.apus("vm migrate web1 --to hq/ --accept-loss recovery-points,failover")
-            try await expect("new", in: guest, at: hq)
+            try await guest.expect("new", at: hq)
             try await hq.apus("replica sync web1")
             #expect(try await dr.client().machine(guest.name).uncommittedFailover == nil)
             #expect(try await Set(guest.points(at: dr).map(\.id)).isDisjoint(with: points))
         }
-    }
-
-    private func write(_ word: String, in guest: SiteGuest, at site: TestSite) async throws {
-        try await guest.run("for d in a b c; do echo \(word) | dd of=/dev/vd$d bs=1M seek=8 conv=fsync; done", at: site)
-    }
-
-    private func expect(_ word: String, in guest: SiteGuest, at site: TestSite) async throws {
-        try await guest.waitForWrites(at: site)
-        let read = "for d in a b c; do dd if=/dev/vd$d bs=4096 skip=2048 count=1 iflag=direct | head -c 3; done"
-        try await guest.run("[ \"$(\(read))\" = \(word)\(word)\(word) ]", at: site)
     }
 }

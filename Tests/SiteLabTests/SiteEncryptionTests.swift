@@ -22,14 +22,14 @@ struct SiteEncryptionTests {
                 definition.isEncrypted = true
                 definition.disks.append(VMDisk(name: "extra", byteCount: 264 << 20))
             }
-            try await write("old", in: guest, at: hq)
+            try await guest.write("old" + marker, at: hq)
             try await hq.apus("replica add web1 --to dr --every 1h")
             try await hq.refuse("replica sync web1", with: "the other site has no encryption key")
             let second = try await dr.addEncryptionKey("2b")
             try await hq.apus("replica sync web1")
             let old = try #require(await guest.points(at: dr).last).id
 
-            try await write("new", in: guest, at: hq)
+            try await guest.write("new" + marker, at: hq)
             try await hq.apus("vm set web1 disk.more=4MiB disk.sparse=4MiB,thin disk.root=20MiB")
             let written = try await guest.waitForWrites(at: hq)
             try await hq.apus("replica sync web1")
@@ -38,21 +38,21 @@ struct SiteEncryptionTests {
             try await hq.powerOff()
 
             try await dr.apus("replica failover web1 --point \(old) --yes")
-            try await expect("old", in: guest, at: dr)
+            try await guest.expect("old", at: dr)
             #expect(try await dr.status(of: guest.name)?.machine.definition.disks.map(\.isThin).prefix(3) == [nil, true, nil])
             try await dr.apus("replica failover web1 --point \(try #require(await guest.points(at: dr).last).id) --yes")
-            try await expect("new", in: guest, at: dr)
+            try await guest.expect("new", at: dr)
             #expect(try await guest.waitForWrites(at: dr) >= written)
             try await guest.run("[ $(cat /dev/vdd /dev/vde | tr -d '\\0' | wc -c) = 0 ] && [ -b /dev/vde ]", at: dr)
 
             try await hq.powerOn()
             try await requireEventually(within: 60) { try await hq.status(of: guest.name)?.replication?.role == .superseded }
             try await hq.apus("replica failback web1")
-            try await write("end", in: guest, at: dr)
+            try await guest.write("end" + marker, at: dr)
             try await dr.apus("replica commit web1 --yes")
             try await dr.apus("vm migrate web1 --to hq/ --accept-loss recovery-points")
-            try await expect("end", in: guest, at: hq)
-            for site in sites.all { #expect(try await !site.volumeContains(marker), "\(site.name)") }
+            try await guest.expect("end", at: hq)
+            for site in sites.all { #expect(try await !site.lab.volumeContains(marker), "\(site.name)") }
         }
     }
 
@@ -63,10 +63,10 @@ struct SiteEncryptionTests {
             let guest = try await sites.guest(1, type: .linux, firmware: .uefi) {
                 $0.disks.append(VMDisk(name: "extra", byteCount: 16 << 20))
             }
-            try await write("old", to: "b c", in: guest, at: hq)
+            try await guest.write("old" + marker, to: "b c", at: hq)
             try await guest.replicate(every: "1h")
             let old = try #require(await guest.points(at: dr).last).id
-            for site in sites.all { #expect(try await site.volumeContains(marker), "\(site.name)") }
+            for site in sites.all { #expect(try await site.lab.volumeContains(marker), "\(site.name)") }
             try await hq.addEncryptionKey("1a")
             try await hq.refuse("vm encrypt web1", with: "The other site cannot encrypt the replica")
             #expect(try await hq.status(of: guest.name)?.machine.encryption == nil)
@@ -74,17 +74,17 @@ struct SiteEncryptionTests {
 
             let key = try await dr.addEncryptionKey("2b")
             try await hq.apus("vm encrypt web1")
-            for site in sites.all { #expect(try await !site.volumeContains(marker), "\(site.name)") }
+            for site in sites.all { #expect(try await !site.lab.volumeContains(marker), "\(site.name)") }
             // Release 0.5.0 left replicas in this state. The next cycle converts them before it sends data.
             try await dr.apus("vm decrypt web1 --yes")
-            try await write("new", to: "b c", in: guest, at: hq)
+            try await guest.write("new" + marker, to: "b c", at: hq)
             try await hq.apus("replica sync web1")
             #expect(try await dr.status(of: guest.name)?.machine.encryption?.key == key)
 
             try await hq.powerOff()
             try await dr.apus("replica failover web1 --point \(old) --yes")
-            try await expect("old", on: "b c", in: guest, at: dr)
-            for site in sites.all { #expect(try await !site.volumeContains(marker), "\(site.name)") }
+            try await guest.expect("old", on: "b c", at: dr)
+            for site in sites.all { #expect(try await !site.lab.volumeContains(marker), "\(site.name)") }
         }
     }
 
@@ -98,16 +98,16 @@ struct SiteEncryptionTests {
                 $0.isEncrypted = true
                 $0.disks.append(VMDisk(name: "extra", byteCount: 16 << 20))
             }
-            try await write("old", to: "b c", in: guest, at: hq)
+            try await guest.write("old" + marker, to: "b c", at: hq)
             try await guest.replicate(every: "1h")
 
             try await dr.apus("replica test web1")
             let machine = try await dr.client().machine(VMName("web1-test")).machine
             #expect(machine.encryption?.key == second)
             let copy = SiteGuest(sites: sites, name: machine.name, id: machine.definition.id, address: guest.address)
-            try await expect("old", on: "b c", in: copy, at: dr)
-            try await write("new", to: "b c", in: copy, at: dr)
-            for site in sites.all { #expect(try await !site.volumeContains(marker), "\(site.name)") }
+            try await copy.expect("old", on: "b c", at: dr)
+            try await copy.write("new" + marker, to: "b c", at: dr)
+            for site in sites.all { #expect(try await !site.lab.volumeContains(marker), "\(site.name)") }
             try await dr.apus("replica test web1 --stop")
 
             let repository = try TemporaryPath.directory("verify", in: "/tmp")
@@ -117,19 +117,9 @@ struct SiteEncryptionTests {
             let request = VerifyBackupRequest(machine: guest.name, port: 7, address: IPNetwork(guest.address), seconds: 300)
             let report = try await hq.client().call(Endpoints.verifyBackup, body: request)
             #expect(report.answeredBy == "port 7", "\(report.problem ?? "")")
-            #expect(try await !hq.volumeContains(marker))
+            #expect(try await !hq.lab.volumeContains(marker))
         }
     }
 
     private let marker = "SECRET-MARKER"
-
-    private func write(_ word: String, to disks: String = "a b c", in guest: SiteGuest, at site: TestSite) async throws {
-        try await guest.run("for d in \(disks); do echo \(word)\(marker) | dd of=/dev/vd$d bs=1M seek=8 conv=fsync; done", at: site)
-    }
-
-    private func expect(_ word: String, on disks: String = "a b c", in guest: SiteGuest, at site: TestSite) async throws {
-        try await guest.waitForWrites(at: site)
-        let read = "for d in \(disks); do dd if=/dev/vd$d bs=4096 skip=2048 count=1 iflag=direct | head -c 3; done"
-        try await guest.run("[ \"$(\(read))\" = \(String(repeating: word, count: disks.split(separator: " ").count)) ]", at: site)
-    }
 }

@@ -144,7 +144,7 @@ struct CombinedGuest {
         for (index, step) in steps.enumerated() {
             try await guest.run(forEachDisk(index, step, "dd if=$1 bs=65536 skip=$at count=1 iflag=direct | cmp - /data"), at: site)
         }
-        for site in guest.sites.all { #expect(try await !site.volumeContains(Self.marker), "\(site.name) after the \(step)") }
+        for site in guest.sites.all { #expect(try await !site.lab.volumeContains(Self.marker), "\(site.name) after the \(step)") }
     }
 
     /// Creates a VM without disks that can run only on one node.

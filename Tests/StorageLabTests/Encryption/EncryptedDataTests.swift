@@ -64,11 +64,11 @@ struct EncryptedDataTests {
             _ = try await shell.client.call(Endpoints.setVolumeEncryption, body: VolumeEncryptionRequest(volume: "csv1", isRequired: false))
 
             // Every store of UEFI variables begins with a firmware volume header.
-            for text in [marker, "_FVH"] { #expect(try await !isOnVolume(text, shell), "\(text)") }
+            for text in [marker, "_FVH"] { #expect(try await !shell.lab.volumeContains(text), "\(text)") }
             try await shell.run(
                 "echo '{name: plain, memory: 64 MiB, firmware: uefi, disks: [{name: root}]}' >plain.yaml; "
                     + "apus vm create plain.yaml --image $PWD/base.img")
-            for text in [marker, "_FVH"] { #expect(try await isOnVolume(text, shell), "\(text)") }
+            for text in [marker, "_FVH"] { #expect(try await shell.lab.volumeContains(text), "\(text)") }
             try await expectNoHelpers(shell)
         }
     }
@@ -118,14 +118,14 @@ struct EncryptedDataTests {
 
             // The guest pads its blocks with dots, in its memory and on its disks. Its code contains the other text.
             for text in [marker, String(repeating: ".", count: 32), "a disk request failed"] {
-                #expect(try await !isOnVolume(text, shell), "\(text)")
+                #expect(try await !shell.lab.volumeContains(text), "\(text)")
             }
             try await shell.run(
                 "sed '/encrypted/d; s/^name: db/name: plain/' db.yaml >plain.yaml; apus vm create plain.yaml --image $PWD/base.img; "
                     + "apus vm start plain --on n1")
             try await StepGuest("plain", in: shell.lab).nextLine()
             try await shell.run("apus vm save plain")
-            #expect(try await isOnVolume("a disk request failed", shell))
+            #expect(try await shell.lab.volumeContains("a disk request failed"))
             try await expectNoHelpers(shell)
         }
     }
@@ -161,7 +161,7 @@ struct EncryptedDataTests {
 
                 // Secure Boot needs a valid store, and the start needs the right passphrase.
                 try await shell.run("apus vm set \(name) firmware=uefi; apus vm set \(name) secureBoot=yes")
-                #expect(try await !isOnVolume(marker, shell), "\(name)")
+                #expect(try await !shell.lab.volumeContains(marker), "\(name)")
                 try await shell.run("apus vm start \(name); apus vm stop \(name) --force")
             }
 
@@ -170,7 +170,7 @@ struct EncryptedDataTests {
             try await shell.run("apus vm set last secureBoot=no; apus vm set last firmware=bios")
             try await writeMarker(atEndOf: variables, shell)
             try await shell.run("apus vm set last firmware=uefi")
-            #expect(try await isOnVolume(marker, shell))
+            #expect(try await shell.lab.volumeContains(marker))
         }
     }
 
@@ -201,12 +201,6 @@ struct EncryptedDataTests {
     private func expectMarkerData(in name: String, _ shell: ShellLab) async throws {
         try await export(name, shell)
         try await shell.run("cmp --ignore-initial=8M base.img out/\(name)-root.img")
-    }
-
-    private func isOnVolume(_ text: String, _ shell: ShellLab) async throws -> Bool {
-        let result = try await shell.lab.san.exec(["grep", "-qF", text, shell.lab.backingFile(lun: 2)], seconds: 240)
-        try #require(result.code <= 1, "\(result.errors)")
-        return result.isSuccess
     }
 
     /// Writes through the guest's device, at the second monitor of the VM.
