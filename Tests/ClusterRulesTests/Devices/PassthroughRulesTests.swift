@@ -56,13 +56,7 @@ struct PassthroughRulesTests {
         try cluster.commit(.recordPartialFence(node: one, reason: "Its key was removed.", loss: state.nodes[one]?.lossIndex))
     }
 
-    private func rejection(of command: ClusterCommand) -> String {
-        var state = state
-        do { try run([command], &state) } catch { return "\(error)" }
-        return "accepted"
-    }
-
-    private func rejection(of mapping: DeviceMapping) -> String { rejection(of: .setDeviceMapping(mapping: mapping)) }
+    private func rejection(of mapping: DeviceMapping) -> String { state.rejection(of: .setDeviceMapping(mapping: mapping)) }
 
     private func vm(_ name: VMName) throws -> ClusterMachine { try #require(state.machines[name]) }
 
@@ -96,11 +90,11 @@ struct PassthroughRulesTests {
 
     @Test("A mapping cannot be removed while a VM names it, now or at its next start")
     mutating func removal() throws {
-        #expect(rejection(of: .removeDeviceMapping(name: Self.gpu)).contains("because vm1, vm2 use it"))
+        #expect(state.rejection(of: .removeDeviceMapping(name: Self.gpu)).contains("because vm1, vm2 use it"))
         let planned = try vm(second).machine.definition
         cluster.state.machines[second]?.planned = planned
         for name in [first, second] { cluster.state.machines[name]?.machine.definition.pciDevices = nil }
-        #expect(rejection(of: .removeDeviceMapping(name: Self.gpu)).contains("because vm2 uses it"))
+        #expect(state.rejection(of: .removeDeviceMapping(name: Self.gpu)).contains("because vm2 uses it"))
         cluster.state.machines[second]?.planned = nil
         try cluster.commit(.removeDeviceMapping(name: Self.gpu))
         #expect(state.deviceMappings == nil)
@@ -108,7 +102,7 @@ struct PassthroughRulesTests {
 
     @Test("A start needs mappings that exist, have the right kind, and allow a VM from another site")
     mutating func starts() throws {
-        #expect(rejection(of: .startMachine(machine: first)) == "accepted")
+        #expect(state.rejection(of: .startMachine(machine: first)) == "accepted")
         var definition = try vm(plain).machine.definition
         definition.usbDevices = [Self.gpu]
         #expect(state.assignmentProblem(in: definition, replacing: nil)?.contains("List it in pciDevices") == true)
@@ -116,7 +110,7 @@ struct PassthroughRulesTests {
         #expect(state.assignmentProblem(in: definition, replacing: nil)?.contains("key does not exist") == true)
         #expect(state.assignmentProblem(in: definition, replacing: definition) == nil)
         cluster.state.machines[plain]?.planned = definition
-        #expect(rejection(of: .startMachine(machine: plain)).contains("key does not exist"))
+        #expect(state.rejection(of: .startMachine(machine: plain)).contains("key does not exist"))
 
         cluster.state.machines[first]?.replication = ReplicationState(
             site: StateFixture.uuid(70), role: .primary, generation: 1, settings: ReplicationSettings())
@@ -222,10 +216,10 @@ struct PassthroughRulesTests {
         let duties = FailoverDuties(in: state, at: now)
         #expect(duties.orphans.map(\.name) == [plain] && duties.waiting.map(\.name) == [first, second])
         let failover = ClusterCommand.changeOwner(change: OwnerChange(machine: first, from: one, to: two, epoch: 2, cause: .failover))
-        #expect(rejection(of: failover) == "\(CommandRejection.nodeMayStillWrite(StateFixture.newNode(1).name))")
+        #expect(state.rejection(of: failover) == "\(CommandRejection.nodeMayStillWrite(StateFixture.newNode(1).name))")
         #expect(try rejection(of: Self.mapping([])).contains("Power fencing cannot be disabled"))
         try cluster.commit(.confirmNodeOff(node: one, reason: ""))
-        #expect(rejection(of: failover) == "accepted")
+        #expect(state.rejection(of: failover) == "accepted")
     }
 
     @Test("A VM with a storage adapter is protected only with a BMC or a watchdog")

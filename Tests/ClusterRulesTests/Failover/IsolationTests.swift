@@ -51,11 +51,7 @@ struct IsolationTests {
     }
 
     private static func cluster(level: Int = ClusterState.isolationLevel) throws -> ClusterState {
-        var state = try StateFixture.cluster(nodes: 3)
-        try apply(.raiseLevel(level: level), at: StateFixture.place(), to: &state)
-        try apply(.addMachine(machine: StateFixture.machine("web"), owner: three, epoch: 1), at: StateFixture.place(2), to: &state)
-        try apply(.startMachine(machine: web), at: StateFixture.place(3), to: &state)
-        return state
+        try StateFixture.cluster(level: level, runningWebOn: three)
     }
 
     @Test("A node whose heartbeat advances is isolated, and is not fenced until an administrator requests it")

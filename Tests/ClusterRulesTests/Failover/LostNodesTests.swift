@@ -9,13 +9,7 @@ struct LostNodesTests {
     private let three = StateFixture.id(3)
     private let web = VMName(unchecked: "web")
 
-    private func cluster(level: Int = 2) throws -> ClusterState {
-        var state = try StateFixture.cluster(nodes: 3)
-        if level > 1 { try apply(.raiseLevel(level: level), at: StateFixture.place(), to: &state) }
-        try apply(.addMachine(machine: StateFixture.machine("web"), owner: three, epoch: 1), at: StateFixture.place(2), to: &state)
-        try apply(.startMachine(machine: web), at: StateFixture.place(3), to: &state)
-        return state
-    }
+    private func cluster(level: Int = 2) throws -> ClusterState { try StateFixture.cluster(level: level, runningWebOn: three) }
     /// The entry is one of the minute, and so is the time.
     private func lose(_ minutes: [UInt64], in state: inout ClusterState) throws {
         for minute in minutes {

@@ -49,12 +49,6 @@ struct NFSRulesTests {
     /// An event for each code of this subject.
     static func events() throws -> [ClusterEvent] { try partlyFenced(cluster()).history.suffix(1) }
 
-    private func rejection(of command: ClusterCommand, in state: ClusterState) -> String {
-        var state = state
-        do { try run([command], &state) } catch { return "\(error)" }
-        return "accepted"
-    }
-
     @Test("The stored form names its fields")
     func format() throws {
         let stored = Data(#"{"nfs":{"file":{"share":"nas","name":"nfs1.img"}}}"#.utf8)
@@ -68,8 +62,8 @@ struct NFSRulesTests {
         moved.path = "/other"
         (smb.kind, smb.path) = (.smb, "vms")
         (backups.name, backups.use) = (ShareName(unchecked: "old"), .backups)
-        #expect(rejection(of: .removeShare(share: Self.share.name), in: state).contains("stores the volume nfs1. Drain"))
-        #expect(rejection(of: .setShare(record: ShareRecord(share: moved)), in: state).contains("stores the volume nfs1"))
+        #expect(state.rejection(of: .removeShare(share: Self.share.name)).contains("stores the volume nfs1. Drain"))
+        #expect(state.rejection(of: .setShare(record: ShareRecord(share: moved))).contains("stores the volume nfs1"))
         #expect(smb.problem?.contains("Volumes need an NFS share") == true)
         #expect(state.witnessProblem(ofDirectory: Self.share.name.mountPoint + "/witness") != nil)
         #expect(state.problem(storing: NFSFile(share: backups.name, name: "a"))?.contains("does not exist") == true)
@@ -98,10 +92,10 @@ struct NFSRulesTests {
         try run([.changeLeases(change: .acquire(node: Self.three, id: StateFixture.uuid(50), extents: [extent]))], &state)
         state = try Self.partlyFenced(state)
         #expect(FailoverDuties(in: state, at: Self.now).orphans.map(\.name) == [Self.web])
-        #expect(rejection(of: Self.failover(of: try #require(state.machines[Self.web]), to: Self.one), in: state) == "accepted")
+        #expect(state.rejection(of: Self.failover(of: try #require(state.machines[Self.web]), to: Self.one)) == "accepted")
         let mayWrite = "\(CommandRejection.nodeMayStillWrite(StateFixture.newNode(3).name))"
-        #expect(rejection(of: Self.failover(of: try #require(state.machines[Self.database]), to: Self.one), in: state) == mayWrite)
-        #expect(rejection(of: .evictNode(node: Self.three, reason: ""), in: state) == mayWrite)
+        #expect(state.rejection(of: Self.failover(of: try #require(state.machines[Self.database]), to: Self.one)) == mayWrite)
+        #expect(state.rejection(of: .evictNode(node: Self.three, reason: "")) == mayWrite)
         #expect(state.leases(on: Self.disk).count == 1)
 
         try run([.confirmNodeOff(node: Self.three, reason: "")], &state)
@@ -130,7 +124,7 @@ struct NFSRulesTests {
         let late = ClusterCommand.recordPartialFence(node: Self.three, reason: "", loss: state.nodes[Self.three]?.lossIndex)
         for command in [ClusterCommand.nodeUp(node: Self.three), .nodeDown(node: Self.three, presence: .lost, reason: "")] {
             try run([command], &state)
-            #expect(rejection(of: late, in: state) != "accepted")
+            #expect(state.rejection(of: late) != "accepted")
             #expect(FailoverDuties(in: state, at: Self.now).orphans.isEmpty)
         }
     }

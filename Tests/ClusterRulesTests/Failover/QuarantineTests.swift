@@ -10,10 +10,7 @@ struct QuarantineTests {
     private static let web = VMName(unchecked: "web")
 
     private static func cluster() throws -> ClusterState {
-        var state = try StateFixture.cluster(nodes: 3)
-        try apply(.raiseLevel(level: ClusterState.protectionLevel), at: StateFixture.place(), to: &state)
-        try apply(.addMachine(machine: StateFixture.machine("web"), owner: one, epoch: 1), at: StateFixture.place(2), to: &state)
-        try apply(.startMachine(machine: web), at: StateFixture.place(3), to: &state)
+        var state = try StateFixture.cluster(level: ClusterState.protectionLevel, runningWebOn: one)
         for index in UInt64(4)...6 { try fail(three, at: index, in: &state) }
         return state
     }

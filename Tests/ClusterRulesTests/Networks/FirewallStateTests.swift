@@ -45,12 +45,6 @@ struct FirewallStateTests {
         return set.name
     }
 
-    private func rejection(of command: ClusterCommand) -> String {
-        var state = state
-        do { try run([command], &state) } catch { return "\(error)" }
-        return "accepted"
-    }
-
     /// The origin and the action of the rule for a TCP connection through `lan`.
     private func verdict(_ definition: VMDefinition, port: UInt16, _ direction: FirewallDirection = .inbound) throws -> String {
         let address = try #require(IPNetwork("192.0.2.1"))
@@ -102,20 +96,20 @@ struct FirewallStateTests {
     @Test("A set that an adapter names cannot be removed, and the limits hold")
     mutating func refusals() throws {
         var set = try Self.ruleSet("web", "in accept")
-        #expect(rejection(of: .removeRuleSet(name: set.name)).contains("does not exist"))
+        #expect(state.rejection(of: .removeRuleSet(name: set.name)).contains("does not exist"))
         try add(set)
-        #expect(rejection(of: .removeRuleSet(name: set.name)) == "accepted")
+        #expect(state.rejection(of: .removeRuleSet(name: set.name)) == "accepted")
         var planned = vm
         planned.interfaces[1].ruleSets = [set.name]
         cluster.state.machines[name]?.planned = planned
-        #expect(rejection(of: .removeRuleSet(name: set.name)).contains("vm1 uses it"))
+        #expect(state.rejection(of: .removeRuleSet(name: set.name)).contains("vm1 uses it"))
         set.rules = Array(repeating: set.rules[0], count: 2_001)
-        #expect(rejection(of: .setRuleSet(ruleSet: set)).contains("The maximum is 2000"))
+        #expect(state.rejection(of: .setRuleSet(ruleSet: set)).contains("The maximum is 2000"))
         let long = try #require(FirewallRule("in accept tcp port 10000" + String(repeating: ",10000", count: 63)))
         set.rules = Array(repeating: long, count: 700)
         try add(set)
         set.name = RuleSetName(unchecked: "second")
-        #expect(rejection(of: .setRuleSet(ruleSet: set)).contains("512 KiB"))
+        #expect(state.rejection(of: .setRuleSet(ruleSet: set)).contains("512 KiB"))
     }
 
     @Test("A missing set blocks the start, drops everything, and is a protection problem")
@@ -123,12 +117,12 @@ struct FirewallStateTests {
         let (set, old) = (try Self.ruleSet("web", "in accept"), vm)
         vm.interfaces[0].ruleSets = [set.name]
         vm.interfaces[0].inboundPolicy = .accept
-        #expect(rejection(of: .startMachine(machine: name)).contains("needs the firewall rule set web"))
+        #expect(state.rejection(of: .startMachine(machine: name)).contains("needs the firewall rule set web"))
         #expect(try FirewallDirection.allCases.map { try verdict(vm, port: 1, $0) } == ["web 0 drop", "web 0 drop"])
         #expect(cluster.assess().report.problems.filter { $0.kind == .firewall }.map(\.machines) == [[name]])
         #expect(state.unknownRuleSetProblem(in: vm, replacing: old) != nil && state.unknownRuleSetProblem(in: vm, replacing: vm) == nil)
         try add(set)
-        #expect(rejection(of: .startMachine(machine: name)) == "accepted")
+        #expect(state.rejection(of: .startMachine(machine: name)) == "accepted")
         #expect(cluster.assess().report.verdict == .ok)
     }
 
@@ -211,7 +205,7 @@ struct FirewallStateTests {
         let verdicts = ["removed": "web 0 drop", "untagged": "web 1 accept", "replaced": "new 1 accept", "unchanged": "web 1 accept"]
         #expect(try verdict(vm, port: 80) == verdicts[change])
         #expect((vm == original) == (change == "replaced" || change == "unchanged"))
-        #expect(rejection(of: .startMachine(machine: name)).contains("needs the firewall rule set web") == (change == "removed"))
+        #expect(state.rejection(of: .startMachine(machine: name)).contains("needs the firewall rule set web") == (change == "removed"))
     }
 
     @Test("A test copy, an older recovery point and a deployed VM without the tag keep the rule sets")
@@ -255,7 +249,7 @@ struct FirewallStateTests {
     mutating func large() throws {
         let tags = (0..<FirewallRuleSet.countLimit).map { MachineTag(unchecked: "t\($0)") }
         for tag in tags { try add(FirewallRuleSet(name: RuleSetName(unchecked: tag.rawValue), tags: [tag])) }
-        #expect(rejection(of: .setRuleSet(ruleSet: try Self.ruleSet("extra"))).contains("at most 256"))
+        #expect(state.rejection(of: .setRuleSet(ruleSet: try Self.ruleSet("extra"))).contains("at most 256"))
         var entry = try #require(state.machines[name])
         for number in 1...8_000 {
             (entry.machine.definition.name, entry.machine.definition.tags) = (VMName(unchecked: "vm\(number)"), [tags[number % 250]])

@@ -43,6 +43,16 @@ enum StateFixture {
         try apply(.createCluster(founding: founding(nodes: nodes, witness: witness, quorum: quorum)), at: place(), to: &state)
         return state
     }
+    /// A cluster of three nodes that has risen to a level, and runs the VM `web` on one of them.
+    static func cluster(level: Int, runningWebOn owner: NodeID) throws -> ClusterState {
+        var state = try cluster(nodes: 3)
+        let web = machine("web")
+        if level > 1 { try apply(.raiseLevel(level: level), at: place(), to: &state) }
+        try apply(.addMachine(machine: web, owner: owner, epoch: 1), at: place(2), to: &state)
+        try apply(.startMachine(machine: web.name), at: place(3), to: &state)
+        return state
+    }
+
     static func machine(_ name: String, number: Int = 7) -> VirtualMachine {
         VirtualMachine(
             definition: VMDefinition.sample(name, id: uuid(number), memoryMiB: 512, disks: [VMDisk(name: "root", byteCount: 1 << 30)]),
@@ -65,5 +75,14 @@ func run(_ commands: [ClusterCommand], _ state: inout ClusterState) throws {
     for command in commands {
         try apply(command, at: StateFixture.place(state.appliedIndex + 1), to: &state)
         state.appliedIndex += 1
+    }
+}
+
+extension ClusterState {
+    /// Returns the error with which this state rejects a command, or "accepted".
+    func rejection(of command: ClusterCommand) -> String {
+        var state = self
+        do { try run([command], &state) } catch { return "\(error)" }
+        return "accepted"
     }
 }
