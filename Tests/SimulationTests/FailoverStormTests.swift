@@ -9,11 +9,16 @@ struct FailoverStormTests {
     func oneWriter(seed: UInt64) { storm(seed, steps: 3_000) }
 
     @Test(
-        "The storm finds defects that let two guests run",
-        arguments: [FailoverStorm.Variant.noWaitAfterFence, .noGuardWithoutService, .leaseWithoutRegistration])
-    func findsDefect(variant: FailoverStorm.Variant) {
-        let isFound = (UInt64(0)..<100).contains { seed in
-            FailoverStorm.run(seed: seed, steps: 3_000, variant: variant).violations.contains { $0.contains("two guests") }
+        "The storm finds each defect by its symptom",
+        arguments: [
+            (.noWaitAfterFence, 100, ["two guests"]), (.noGuardWithoutService, 100, ["two guests"]),
+            (.leaseWithoutRegistration, 100, ["two guests"]), (.startAfterRelease, 100, ["two guests", "can write to its disk"]),
+            (.storageAdapterIgnored, 20, ["storage adapter"]),
+        ] as [(FailoverStorm.Variant, UInt64, [String])])
+    func findsDefect(variant: FailoverStorm.Variant, seeds: UInt64, symptoms: [String]) {
+        let isFound = (0..<seeds).contains { seed in
+            let violations = FailoverStorm.run(seed: seed, steps: 3_000, variant: variant).violations
+            return violations.contains { violation in symptoms.contains { violation.contains($0) } }
         }
         #expect(isFound)
     }
@@ -23,28 +28,9 @@ struct FailoverStormTests {
         #expect(FailoverStorm.run(seed: seed, steps: 3_000, variant: .failingStarts).violations == [])
     }
 
-    @Test("The storm finds a node that starts a VM while its release is on the way to the log")
-    func findsStartAfterRelease() {
-        let isFound = (UInt64(0)..<100).contains { seed in
-            FailoverStorm.run(seed: seed, steps: 3_000, variant: .startAfterRelease).violations
-                .contains { $0.contains("two guests") || $0.contains("can write to its disk") }
-        }
-        #expect(isFound)
-    }
-
     @Test("Reservations alone never release a VM with a storage adapter", arguments: UInt64(0)..<20)
     func storageAdapter(seed: UInt64) {
         #expect(FailoverStorm.run(seed: seed, steps: 3_000, variant: .storageAdapter).violations == [])
-    }
-
-    @Test("The storm finds a fence that ignores a storage adapter")
-    func findsIgnoredStorageAdapter() {
-        let isFound = (UInt64(0)..<20).contains { seed in
-            FailoverStorm.run(seed: seed, steps: 3_000, variant: .storageAdapterIgnored).violations.contains {
-                $0.contains("storage adapter")
-            }
-        }
-        #expect(isFound)
     }
 
     @Test("Seeds that nobody ran before", arguments: FreshSeeds.failover)
