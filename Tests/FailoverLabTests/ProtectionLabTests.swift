@@ -33,7 +33,7 @@ struct ProtectionLabTests {
             for (network, code, kind) in [(LabNetwork.migration, 1, "cluster-link"), (.storage, 2, "failover")] {
                 try await stage.node(n2).cut(network)
                 try await wait(forEvents: ["protection-lost"], about: kind, in: stage)
-                try await wait(forExitCode: code, in: shell)
+                try await shell.wait(for: "exit \(code)", within: 90)
                 if network == .storage {
                     _ = try await stage.wait(n1, until: "n1 is essential") { $0.tolerance == "The cluster loses quorum if n1 fails." }
                 }
