@@ -171,10 +171,8 @@ extension ConsoleTests {
                 // The VM has failed over if n2 was off for long enough.
                 let worker = try stage.node(await stage.owner(of: "logged"))
                 try await stage.visit("tasks", at: worker.name == n2.name ? "n1" : "n2")
-                let hold = worker.runtimeFolder + "/hold"
-                try FileManager.default.createDirectory(atPath: hold, withIntermediateDirectories: true)
-                defer { try? FileManager.default.removeItem(atPath: hold) }
-                try Data().write(to: URL(filePath: hold + "/disk-copied"))
+                let hold = try worker.hold("disk-copied")
+                defer { try? hold.release() }
                 _ = try await apus("vm convert-disks logged thick --detach", at: worker.name.rawValue, stage)
                 try await browser.click(.button, "Cancel")
                 try await browser.see(row: "Converting disks of logged", "canceled by anna")

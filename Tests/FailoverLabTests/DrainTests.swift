@@ -28,9 +28,7 @@ struct DrainTests {
     func failedMigrations() async throws {
         let machine = try await MachinesTrait.machine(on: n1)
         let client = try machine.client(n1)
-        let hold = try machine.stage.node(n1).runtimeFolder + "/hold"
-        try FileManager.default.createDirectory(atPath: hold, withIntermediateDirectories: true)
-        try Data().write(to: URL(filePath: hold + "/preparing"))
+        let hold = try machine.stage.node(n1).hold("preparing")
         async let first = drain(machine)
         for _ in 0..<3 {
             let attempt = try await waitForValue(within: 60, every: 200) {
@@ -43,7 +41,7 @@ struct DrainTests {
         let failure = try await first
         #expect(failure.outcome == .failed && "\(failure)".contains("3 migrations of web1 failed."), "\(failure)")
         #expect(try await machine.settle().node == n1)
-        try FileManager.default.removeItem(atPath: hold + "/preparing")
+        try hold.release()
         #expect(try await drain(machine).outcome == .done)
         try await verifyAndResume(machine)
     }

@@ -28,7 +28,13 @@ extension LabNode {
 /// A phase in which migrations wait.
 public struct HeldPhase: Sendable {
     let file: String
+
+    /// Whether an operation has arrived at the pause point. Throws an error after the release.
+    public var isReached: Bool { get throws { try String(contentsOfFile: file, encoding: .utf8) == "reached" } }
+    /// Whether the pause point no longer exists.
+    public var isReleased: Bool { !FileManager.default.fileExists(atPath: file) }
+
     public func release() throws {
-        if FileManager.default.fileExists(atPath: file) { try FileManager.default.removeItem(atPath: file) }
+        if !isReleased { try FileManager.default.removeItem(atPath: file) }
     }
 }

@@ -114,8 +114,7 @@ struct ReplacementTests {
     ) async throws -> (request: Task<QEMUReplacement, any Error>, held: HeldPhase) {
         let held = try vm.stage.hold(point, on: node)
         let request = Task { try await replace(vm) }
-        let marker = try vm.stage.node(node).runtimeFolder + "/hold/" + point
-        try await requireEventually(within: 60) { try String(contentsOfFile: marker, encoding: .utf8) == "reached" }
+        try await requireEventually(within: 60) { try held.isReached }
         return (request, held)
     }
 

@@ -68,19 +68,16 @@ struct SiteConcurrencyTests {
 
     /// Runs `body` while a command waits at a pause point, and then lets the command complete.
     private func hold(_ command: String, at point: String, in site: TestSite, _ body: () async throws -> Void) async throws {
-        let directory = try site.node().runtimeFolder + "/hold"
-        let file = URL(filePath: directory + "/" + point)
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        try Data().write(to: file)
+        let held = try site.node().hold(point)
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
                 try await site.apus(command)
                 // A pause point expires, so replication that waited for the copy would also succeed.
-                #expect(!FileManager.default.fileExists(atPath: file.path), "`\(command)` ended before the replication")
+                #expect(held.isReleased, "`\(command)` ended before the replication")
             }
-            let isHeld = try await eventually(within: 120) { try !Data(contentsOf: file).isEmpty }
+            let isHeld = try await eventually(within: 120) { try held.isReached }
             if isHeld { try await body() }
-            try FileManager.default.removeItem(at: file)
+            try held.release()
             try await group.waitForAll()
             try #require(isHeld, "`\(command)` did not reach \(point)")
         }

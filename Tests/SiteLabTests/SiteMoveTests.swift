@@ -144,17 +144,13 @@ extension SiteGuest {
     func holdMove(at point: String, from site: TestSite? = nil, options: String = "", _ body: () async throws -> Void) async throws {
         let source = site ?? sites.hq
         let destination = source.name == "hq" ? sites.dr : sites.hq
-        let directory = try (point == "site-acquired" ? destination : source).node("n1").runtimeFolder + "/hold"
-        let file = URL(filePath: "\(directory)/\(point)")
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        try Data().write(to: file)
+        let held = try (point == "site-acquired" ? destination : source).node("n1").hold(point)
         let command = try source.start("vm migrate \(name) --to \(destination.name)/n1 \(Self.consent) \(options)", on: "n1")
-        guard try await eventually(within: 120, every: 50, { try !Data(contentsOf: file).isEmpty }) else {
+        guard try await eventually(within: 120, every: 50, { try held.isReached }) else {
             throw Unexpected("The move did not reach \(point): \(try await command.result().errors)")
         }
         try await body()
-        // A power failure has already removed the file.
-        unlink(file.path)
+        try held.release()
         print("    \(try await command.result().errors.split(separator: "\n").last ?? "")")
     }
 

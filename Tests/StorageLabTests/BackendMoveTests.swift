@@ -97,8 +97,7 @@ struct BackendMoveTests {
         let (node, client) = (try guest.stage.node(n1), try guest.client(n1))
         let held = try node.hold(point)
         let move = Task { try await client.call(Endpoints.moveDisks, guest.name, body: MoveDisksRequest(volume: volume)) }
-        let file = URL(filePath: node.runtimeFolder + "/hold/" + point)
-        try #require(try await eventually(within: 60) { try !Data(contentsOf: file).isEmpty }, "The move did not reach \(point).")
+        try #require(try await eventually(within: 60) { try held.isReached }, "The move did not reach \(point).")
         try await guest.awaitRecords(beyond: guest.lastRecord() + 10)
         return (move, held)
     }

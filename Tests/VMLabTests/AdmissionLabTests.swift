@@ -68,8 +68,7 @@ struct AdmissionLabTests {
         for _ in 0..<3 { try await guest.nextLine() }
         let hold = try node.hold("disk-reverted")
         async let revert = shell.run("apus vm stop db; apus vm snapshot revert db empty --yes")
-        let marker = node.runtimeFolder + "/hold/disk-reverted"
-        try #require(try await eventually(within: 60) { try String(contentsOfFile: marker, encoding: .utf8) == "reached" })
+        try #require(try await eventually(within: 60) { try hold.isReached })
         let task = try #require(try await shell.client.tasks().first { $0.title == "Reverting db" })
         try await shell.refuse("apus task cancel \(task.id)", with: "The revert has begun")
         try #require(node.signal(SIGKILL, processesNamed: "apusd") == 1)

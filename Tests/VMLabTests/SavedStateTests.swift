@@ -68,8 +68,7 @@ struct SavedStateTests {
             let held = try node.hold(point)
             let request = Task { try await operation() }
             defer { request.cancel() }
-            let marker = node.runtimeFolder + "/hold/\(point)"
-            let isReached = try await eventually(within: 60) { try String(contentsOfFile: marker, encoding: .utf8) == "reached" }
+            let isReached = try await eventually(within: 60) { try held.isReached }
             try #require(isReached, "The operation did not reach \(point).")
             if cutsPower { try await node.powerOff() } else { try vm.stage.signal(owner, SIGKILL, "apusd") }
             try held.release()

@@ -29,7 +29,7 @@ struct TaskTests {
             try await fileBackup(shell)
 
             // n2 reports the result while n1 is off.
-            let converted = try hold("disk-converted", shell)
+            let converted = try shell.lab.nodes[0].hold("disk-converted")
             async let conversion = shell.run("apus vm convert-disks web thin", on: 1)
             try await reach(converted)
             try await shell.lab.nodes[0].powerOff()
@@ -38,14 +38,14 @@ struct TaskTests {
 
             try await shell.run("apus vm start web", on: 1)
             if try await shell.client.machines().first?.owner?.rawValue == "n2" { try await shell.run("apus vm migrate web --to n1") }
-            let switchover = try hold("pre-switchover", shell)
+            let switchover = try shell.lab.nodes[0].hold("pre-switchover")
             async let drain = shell.run("apus node pause n1 --drain")
             try await restart(0, at: switchover, shell)
             _ = try await drain
             #expect(try await shell.client.machines().first?.owner?.rawValue == "n2")
             try await shell.run("apus node resume n1; apus vm migrate web --to n1")
 
-            let handover = try hold("resuming", shell)
+            let handover = try shell.lab.nodes[0].hold("resuming")
             let migration = try await detach("vm migrate web --to n2", shell)
             try await reach(handover)
             try await shell.lab.nodes[0].powerOff()
@@ -99,17 +99,17 @@ struct TaskTests {
     }
 
     private func restarts(_ shell: ShellLab) async throws {
-        let hold = try hold("disk-copied", shell)
+        let hold = try shell.lab.nodes[0].hold("disk-copied")
         async let continued = shell.run("apus vm convert-disks web thin", on: 1)
         try await restart(1, at: hold, shell)
         #expect(try await continued.contains("are now thin"))
 
-        _ = try self.hold("disk-copied", shell)
+        _ = try shell.lab.nodes[0].hold("disk-copied")
         async let interrupted = shell.run("apus vm convert-disks web thick", on: 1, succeeds: false)
         try await restart(0, at: hold, shell)
         #expect(try await interrupted.contains("The node service on n1 stopped during this task"))
 
-        let committed = try self.hold("disk-converted", shell)
+        let committed = try shell.lab.nodes[0].hold("disk-converted")
         async let completed = shell.run("apus vm convert-disks web thick", on: 1)
         try await restart(0, at: committed, shell)
         #expect(try await completed.contains("are now thick"))
@@ -121,7 +121,7 @@ struct TaskTests {
         let id = try await detach("vm migrate web --to n2 --bandwidth 1Mbit", shell)
         try await shell.run("apus task cancel \(id)", on: 1)
         for node in 0...1 {
-            let hold = try hold("pre-switchover", shell)
+            let hold = try shell.lab.nodes[0].hold("pre-switchover")
             async let output = shell.run("apus vm migrate web --to n2", on: node, succeeds: false)
             try await restart(0, at: hold, shell)
             let text = try await output
@@ -136,25 +136,17 @@ struct TaskTests {
         return try JSONDecoder().decode(Started.self, from: Data(await shell.run("apus \(command) --detach --json", on: 1).utf8)).id
     }
 
-    /// Makes n1 pause at a phase until the returned file is removed.
-    private func hold(_ phase: String, _ shell: ShellLab) throws -> String {
-        let directory = shell.lab.nodes[0].runtimeFolder + "/hold"
-        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        try Data().write(to: URL(filePath: directory + "/" + phase))
-        return directory + "/" + phase
-    }
-
     /// Kills a node service when n1 has paused and the client knows its task, and waits until the node has quorum again.
-    private func restart(_ node: Int, at hold: String, _ shell: ShellLab) async throws {
+    private func restart(_ node: Int, at hold: HeldPhase, _ shell: ShellLab) async throws {
         try await reach(hold)
         let node = shell.lab.nodes[node]
         try #require(node.signal(SIGKILL, processesNamed: "apusd") == 1)
-        try FileManager.default.removeItem(atPath: hold)
+        try hold.release()
         try await awaitQuorum(node)
     }
 
-    private func reach(_ hold: String) async throws {
-        try await requireEventually(within: 120) { try String(contentsOfFile: hold, encoding: .utf8) == "reached" }
+    private func reach(_ hold: HeldPhase) async throws {
+        try await requireEventually(within: 120) { try hold.isReached }
         try await Task.sleep(for: .seconds(2))
     }
 

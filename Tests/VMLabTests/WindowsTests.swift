@@ -198,8 +198,7 @@ struct WindowsTests {
         }
         let (hold, writes) = (try destination.hold("accepting"), try writeCount())
         let migration = try await machine.start(to: node)
-        let marker = destination.runtimeFolder + "/hold/accepting"
-        try #require(try await eventually(within: 60) { try String(contentsOfFile: marker, encoding: .utf8) == "reached" })
+        try #require(try await eventually(within: 60) { try hold.isReached })
         let state = try await withTPMState(of: machine, at: 192) { try $0.read(upToCount: 1_024) }
         if isVolumeStale { try await withTPMState(of: machine, at: 192) { try $0.write(contentsOf: Data(count: 1_024)) } }
         try hold.release()

@@ -50,11 +50,11 @@ struct EncryptionChangeTests {
 
         /// Kills the node service when a conversion has reached a pause point, and the guest has written since.
         func killService(at point: String) async throws {
-            let (node, held) = (shell.lab.nodes[0], try shell.lab.nodes[0].hold(point))
+            let held = try shell.lab.nodes[0].hold(point)
             let conversion = Task { [shell, name] in
                 try await shell.client.call(Endpoints.encryptVM, name, body: EncryptVMRequest(isEncrypted: true))
             }
-            try await requireEventually(within: 90) { try !Data(contentsOf: URL(filePath: node.runtimeFolder + "/hold/" + point)).isEmpty }
+            try await requireEventually(within: 90) { try held.isReached }
             for _ in 0..<2 { try await guest.nextLine() }
             let stage = ClusterStage(shell.lab, hasWitness: true)
             try stage.signal(n1, SIGKILL, "apusd")
