@@ -1,7 +1,7 @@
 import Foundation
 import LabTesting
 
-/// Selects the cases of the cluster tests. `make test-all` runs all cases. `APUS_CLUSTER=1` does too, and adds the 16-node test on any host.
+/// Selects the cases of the cluster tests. `ALL=1` runs all cases. `APUS_CLUSTER=1` does too, and adds the 16-node test on any host.
 enum Extent {
     static let isFull = ProcessInfo.processInfo.environment["APUS_CLUSTER"] != nil
 

@@ -70,7 +70,7 @@ extension ConsoleTests {
 
         @Test(
             "a file is restored from the page of its VM", .timeLimit(.minutes(10)),
-            .enabled(if: access("/usr/bin/guestfish", X_OK) == 0, "Needs guestfish, which `make test-all` installs."))
+            .enabled(if: access("/usr/bin/guestfish", X_OK) == 0, "Needs guestfish, which `make test ALL=1` installs."))
         func files() async throws {
             try await withPlan(guest: .linux) { stage, browser in
                 try await stage.open("machines/web1/backups")

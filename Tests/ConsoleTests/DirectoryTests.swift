@@ -10,7 +10,7 @@ import Testing
 /// Sign-in with the accounts of a real Samba domain controller and a real OpenLDAP server.
 @Suite(
     .serialized, .enabled(if: geteuid() == 0, "The lab needs root."),
-    .enabled(if: LabDirectory.isInstalled, "Needs Samba and slapd, which `make test-all` installs."))
+    .enabled(if: LabDirectory.isInstalled, "Needs Samba and slapd, which `make test ALL=1` installs."))
 struct DirectoryTests {
     @Test("Active Directory groups grant roles, and changes in the domain revoke access", .timeLimit(.minutes(15)))
     func activeDirectory() async throws {

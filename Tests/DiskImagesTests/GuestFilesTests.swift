@@ -6,7 +6,7 @@ import Testing
 /// Goal: files come out of the file systems that guests have, read by somebody without privileges.
 @Suite(
     "Files on a guest's disks", .timeLimit(.minutes(15)),
-    .enabled(if: geteuid() == 0 && access("/usr/bin/guestfish", X_OK) == 0, "Needs root, and guestfish, which `make test-all` installs."))
+    .enabled(if: geteuid() == 0 && access("/usr/bin/guestfish", X_OK) == 0, "Needs root, and guestfish, which `make test ALL=1` installs."))
 struct GuestFilesTests {
     private static let nobody: UInt32 = 65_534
 

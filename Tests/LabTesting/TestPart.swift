@@ -1,16 +1,16 @@
 import Foundation
 
-/// Selects the cases of parameterized tests. `make test` runs a fixed subset, and `make test-all` runs all of them.
+/// Selects the cases of parameterized tests. `make test` runs a fixed subset, and with `ALL=1` all of them.
 ///
-/// To move a whole test or suite to `make test-all`, list it in `Tests/extended.txt`.
+/// To remove a whole test or suite from `make test`, list it in `Tests/extended.txt`.
 public enum TestPart {
-    /// Whether this is a run of `make test-all`, which sets `ALL`.
+    /// Whether this is a run with `ALL=1`.
     public static let isAll = ProcessInfo.processInfo.environment["ALL"]?.isEmpty == false
 
-    /// Returns all cases in `make test-all`, and otherwise only the first.
+    /// Returns all cases with `ALL=1`, and otherwise only the first.
     public static func of<Case>(_ cases: [Case]) -> [Case] { isAll ? cases : Array(cases.prefix(1)) }
 
-    /// Returns all cases in `make test-all`, and otherwise those that satisfy `isStandard`.
+    /// Returns all cases with `ALL=1`, and otherwise those that satisfy `isStandard`.
     public static func of<Case>(_ cases: [Case], standard isStandard: (Case) -> Bool) -> [Case] {
         let standard = cases.filter(isStandard)
         precondition(!standard.isEmpty, "None of these cases is in the standard set: \(cases)")

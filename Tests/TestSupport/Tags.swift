@@ -8,7 +8,7 @@ extension Tag {
     @Tag public static var failureDetection: Self
     /// The suite needs all CPUs, so nothing else runs beside it.
     @Tag public static var exclusive: Self
-    /// With all its cases, the suite is too long for one step of a qualification, so each of its tests is a step.
+    /// With all its cases, the suite is too long for one step of `make soak`, so each of its tests is a step.
     @Tag public static var stepPerTest: Self
     /// A command in `Tests/steps.toml` prepares and runs the suite, so it is no step of its own.
     @Tag public static var commandStep: Self

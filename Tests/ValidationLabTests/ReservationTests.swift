@@ -65,7 +65,7 @@ extension ValidationLab {
             try await ground.expectClean(within: 30)
         }
 
-        /// Milliseconds: random in `make test-all`, and otherwise the middle of the range.
+        /// Milliseconds: random with `ALL=1`, and otherwise the middle of the range.
         private static func pause(in range: ClosedRange<Int>) -> Int {
             TestPart.isAll ? .random(in: range) : (range.lowerBound + range.upperBound) / 2
         }
