@@ -1,4 +1,3 @@
-import Foundation
 import MachineRules
 import TestSupport
 import Testing

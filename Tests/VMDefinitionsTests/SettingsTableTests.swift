@@ -100,7 +100,8 @@ struct SettingsTableTests {
                 + settings.filter { $0.type != .state }.map(row).joined()
         }
         let page = Checkout.url("Docs/vm-definitions.md")
-        try expectGenerated(tables.joined(separator: "\n"), in: page, between: "<!-- begin: VM settings -->\n", and: "<!-- end: VM settings -->")
+        try expectGenerated(
+            tables.joined(separator: "\n"), in: page, between: "<!-- begin: VM settings -->\n", and: "<!-- end: VM settings -->")
     }
 
     private func row(_ setting: SettingInfo) -> String {

@@ -124,7 +124,8 @@ struct DeviceModelTests {
     }
 
     private func setDrive(_ node: String, in shell: ShellLab) async throws {
-        try await shell.lab.nodes[0].monitor(of: "db", "qom-set", #"{"path":"/machine/peripheral/disk0","property":"drive","value":"\#(node)"}"#)
+        try await shell.lab.nodes[0].monitor(
+            of: "db", "qom-set", #"{"path":"/machine/peripheral/disk0","property":"drive","value":"\#(node)"}"#)
     }
 
     private func wait(for state: VMRunState, in shell: ShellLab) async throws {
