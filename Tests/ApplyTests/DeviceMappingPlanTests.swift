@@ -1,7 +1,5 @@
 import ApplyRules
-import ClusterAPI
 import ClusterModel
-import Manifests
 import Testing
 
 @Suite("Plans for device mappings")

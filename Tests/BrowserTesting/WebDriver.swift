@@ -1,5 +1,4 @@
 import AsyncHTTPClient
-import ClusterAPI
 import ClusterModel
 import Foundation
 import NIOCore

@@ -1,5 +1,4 @@
 import Ceph
-import ClusterModel
 import EmulatedDisks
 import SCSI
 

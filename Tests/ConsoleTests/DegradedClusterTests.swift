@@ -1,11 +1,8 @@
 import BrowserTesting
-import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
 import LabTesting
-import NodeClient
-import TestSupport
 import Testing
 
 /// The protection report and the fencing forms. The faults need a lab of their own.

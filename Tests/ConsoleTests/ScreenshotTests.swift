@@ -5,7 +5,6 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
-import TestSupport
 import Testing
 
 /// The overview of a cluster with a dozen VMs. With `APUS_PICTURES`, this test saves `console.png` for the README. It then takes

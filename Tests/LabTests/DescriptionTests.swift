@@ -1,4 +1,3 @@
-import ClusterModel
 import Lab
 import Testing
 

@@ -3,8 +3,6 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import apus
-
 /// Parses the commands in the string literals of `Sources/` and `Web/`, without running them.
 @Suite("Commands that messages recommend")
 struct RecommendedCommandTests {

@@ -1,6 +1,5 @@
 import ClusterModel
 import Foundation
-import TestSupport
 import Testing
 
 @testable import QEMU

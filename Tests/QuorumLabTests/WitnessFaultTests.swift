@@ -2,7 +2,6 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
-import NodeClient
 import Testing
 
 @testable import ClusterTesting

@@ -1,9 +1,6 @@
-import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
-import LabTesting
-import NodeClient
 import Testing
 
 @testable import ClusterTesting

@@ -1,8 +1,6 @@
 import ClusterModel
 import Foundation
 import Lab
-import LabTesting
-import NodeClient
 import Testing
 
 @testable import ClusterTesting

@@ -1,7 +1,6 @@
 import ClusterModel
 import Foundation
 import Lab
-import LabTesting
 import NodeClient
 import Testing
 

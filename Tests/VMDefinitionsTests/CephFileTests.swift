@@ -2,7 +2,6 @@ import ClusterModel
 import Foundation
 import SeededRandom
 import Testing
-import VMDefinitions
 
 @Suite("ceph.conf and keyrings")
 struct CephFileTests {

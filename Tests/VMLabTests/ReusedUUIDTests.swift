@@ -2,7 +2,6 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import NodeClient
-import TestSupport
 import Testing
 
 @testable import ClusterTesting

@@ -3,7 +3,6 @@ import ClusterModel
 import Foundation
 import Lab
 import NodeClient
-import TestSupport
 import Testing
 
 @testable import ClusterTesting

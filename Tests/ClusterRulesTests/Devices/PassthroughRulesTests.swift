@@ -2,7 +2,6 @@ import ClusterModel
 import ClusterRules
 import Foundation
 import SeededRandom
-import TestSupport
 import Testing
 
 /// Three nodes run `vm1` to `vm3` on node1. `vm1` and `vm2` have a device of `gpu`, which has two devices on node1 and one on node2.

@@ -1,5 +1,4 @@
 import ClusterModel
-import ClusterRules
 import Foundation
 import Testing
 

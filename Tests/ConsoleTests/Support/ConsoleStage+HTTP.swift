@@ -1,5 +1,3 @@
-import ClusterAPI
-import ClusterModel
 import Foundation
 import Lab
 import LabTesting

@@ -1,4 +1,3 @@
-import ClusterModel
 import Corosync
 import Foundation
 import Synchronization

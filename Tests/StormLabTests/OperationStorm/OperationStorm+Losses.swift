@@ -1,6 +1,5 @@
 import Foundation
 import Lab
-import TestSupport
 
 @testable import ClusterTesting
 

@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
-import Lab
 import NodeClient
 
 @testable import ClusterTesting
