@@ -48,6 +48,9 @@ public struct NodeClient: EndpointCaller {
         link = NodeLink(address: address, port: port, node: node, fingerprint: fingerprint, connectTimeout: connectTimeout)
     }
 
+    /// Passes each call to `caller`, without a deadline, so that a test can connect nodes in one process. Streams and channels fail.
+    init(caller: any EndpointCaller) { link = NodeLink(socketPath: "/dev/null", caller: caller) }
+
     /// The same client, whose calls wait this long for their whole reply.
     public func waiting(_ deadline: Duration) -> NodeClient {
         var copy = self
@@ -73,6 +76,7 @@ public struct NodeClient: EndpointCaller {
 
     /// Sends a request over HTTP. Prefer `call`, which converts the path parameters.
     public func send<Body, Reply>(_ endpoint: Endpoint<Body, Reply>, _ parameters: [String], body: Body) async throws(APIError) -> Reply {
+        if let caller = link.caller { return try await caller.send(endpoint, parameters, body: body) }
         let data = try Self.encode(body)
         guard endpoint.description.task != nil, deadline == nil || Job.current != nil else {
             return try await link.call(endpoint.description, parameters, body: data, deadline: deadline, revision: revision)

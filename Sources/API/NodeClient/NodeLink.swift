@@ -21,8 +21,11 @@ final class NodeLink: Sendable {
     private let base: String
     /// Proves who asks, where no certificate does.
     private let token: String?
+    /// Receives the requests of ``NodeClient/init(caller:)``.
+    let caller: (any EndpointCaller)?
 
-    init(socketPath: String) {
+    init(socketPath: String, caller: (any EndpointCaller)? = nil) {
+        self.caller = caller
         // Taking a connection on a socket is the kernel's work; the time is for a host too busy to schedule us.
         let connectTimeout = Duration.seconds(5)
         http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: Self.configuration(connectTimeout: connectTimeout))
@@ -58,6 +61,7 @@ final class NodeLink: Sendable {
         let host = node?.rawValue ?? (address.contains(":") ? "[\(address)]" : address)
         base = "https://\(host):\(port)"
         token = TokenFolder.token(in: identity)
+        caller = nil
     }
 
     /// To a node that belongs to no cluster. TLS checks that it holds the key of the certificate that it shows; that this is the
@@ -78,6 +82,7 @@ final class NodeLink: Sendable {
         peer = .node(node, address: address, port: port, life: nil)
         base = "https://\(address.contains(":") ? "[\(address)]" : address):\(port)"
         token = nil
+        caller = nil
     }
 
     deinit {

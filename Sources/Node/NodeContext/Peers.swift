@@ -18,16 +18,23 @@ package final class Peers: Sendable {
     }
     private let directory: Mutex<Directory>
     private let node: NodeName
-    private let port: Int
-    private let identity: String
+    private let connect: Connect
+
+    /// Creates the client for a node at an address.
+    typealias Connect = @Sendable (NodeName, _ address: String) throws(APIError) -> NodeClient
 
     /// - Throws: When this node's certificates cannot be used.
-    package init(configuration: NodeSettings, cluster: String, nodes: [NodeAddress]) throws(APIError) {
-        node = configuration.node
-        port = configuration.apiPort
-        identity = configuration.directories.identity
-        directory = Mutex(Directory(cluster: cluster, nodes: [], coordinator: configuration.node))
-        try follow(cluster: cluster, nodes: nodes, coordinator: nodes.first?.name ?? configuration.node)
+    package convenience init(configuration: NodeSettings, cluster: String, nodes: [NodeAddress]) throws(APIError) {
+        try self.init(node: configuration.node, cluster: cluster, nodes: nodes) { (node, address) throws(APIError) in
+            try NodeClient(address: address, port: configuration.apiPort, node: node, identity: configuration.directories.identity)
+        }
+    }
+
+    init(node: NodeName, cluster: String, nodes: [NodeAddress], connect: @escaping Connect) throws(APIError) {
+        self.node = node
+        self.connect = connect
+        directory = Mutex(Directory(cluster: cluster, nodes: [], coordinator: node))
+        try follow(cluster: cluster, nodes: nodes, coordinator: nodes.first?.name ?? node)
     }
 
     /// Takes over what the cluster's configuration says. Clients of nodes that stay where they are keep their connections.
@@ -44,7 +51,7 @@ package final class Peers: Sendable {
             if !renewed, let kept = known[peer.name], kept.address == address {
                 clients[peer.name] = kept
             } else {
-                clients[peer.name] = (address, try NodeClient(address: address, port: port, node: peer.name, identity: identity))
+                clients[peer.name] = (address, try connect(peer.name, address))
             }
         }
         // Clients that are let go close when their last call has ended.
