@@ -30,6 +30,8 @@ public struct MemoryStreams: Sendable {
     private let user: MachineUser
     /// How many carry one machine's memory side by side.
     public let connections: Int
+    /// Replaces the sending relay in tests, because the real one needs root and certificates.
+    @TaskLocal static var simulatedSender: (@Sendable (MachineFolder) throws(MachineProcessError) -> SendingRelay)?
 
     /// - Parameter connections: nil for as many as the processors can serve while guests run: one thread encrypts each.
     public init(identityFolder: String, user: MachineUser, connections: Int? = nil) {
@@ -55,6 +57,7 @@ public struct MemoryStreams: Sendable {
     public func startSender(
         _ cargo: RelayCargo = .memory, of migration: UUID, from folder: MachineFolder, to destination: String, isMultifd: Bool = false
     ) async throws(MachineProcessError) -> SendingRelay {
+        if let start = Self.simulatedSender { return try start(folder) }
         await Self.end(cargo, in: folder)
         return try await onOwnThread("send \(folder.path)") { () throws(MachineProcessError) in
             let socket = folder.leavingSocket(for: cargo)
