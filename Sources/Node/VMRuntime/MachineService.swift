@@ -40,7 +40,7 @@ package struct MachineService: MachinePart, OwnerRouting {
         let launcher = QEMULauncher(environment: environment, host: host, networks: networks, devices: devices) { machine, user in
             try await storage.attachments(of: machine, for: user, images: environment.registry.state?.images ?? [:])
         }
-        var tools = MachineTools(
+        let tools = MachineTools(
             environment: environment, storage: storage, host: host,
             store: try MachineStore(stateFolder: configuration.directories.state, runtimeFolder: configuration.directories.runtime),
             roster: MachineRoster(), departures: Departures(configuration: configuration, jobs: environment.jobs, logger: logger),
@@ -49,15 +49,27 @@ package struct MachineService: MachinePart, OwnerRouting {
             heartbeat: HeartbeatProcess(
                 runtime: configuration.directories.runtime, usesKernelDisks: storage.usesKernelDisks, logger: logger),
             secondSite: secondSite, writeBarrier: { await volumes.quiesce($0) })
-        standbys = try StandbyHost(environment: environment, storage: storage, launcher: launcher)
+        try self.init(
+            tools: tools, volumes: volumes, registration: volumes, firewalls: launcher.firewalls,
+            reservedAddresses: launcher.reservedAddresses)
+    }
+
+    /// Creates the service from its parts, and loads the stored VMs.
+    init(
+        tools: MachineTools, volumes: VolumeAccess, registration: any VolumeRegistration, firewalls: VMFirewalls,
+        reservedAddresses: ReservedAddresses
+    ) throws {
+        var tools = tools
+        let (environment, storage) = (tools.environment, tools.storage)
+        standbys = try StandbyHost(environment: environment, storage: storage, launcher: tools.launcher)
         tools.standbys = standbys
         self.tools = tools
         self.volumes = volumes
-        firewalls = launcher.firewalls
-        reservedAddresses = launcher.reservedAddresses
+        self.firewalls = firewalls
+        self.reservedAddresses = reservedAddresses
         maker = MachineMaker(tools: tools)
         images = ImageLibrary(environment: environment, storage: storage)
-        follower = ClusterFollower(tools: tools, volumes: volumes, maker: maker, images: images)
+        follower = ClusterFollower(tools: tools, volumes: registration, maker: maker, images: images)
         // Before anybody can ask: a node that does not know yet what it received must not say that it knows nothing of it.
         let (stored, unreadable) = try tools.store.load()
         for file in unreadable {
@@ -70,7 +82,7 @@ package struct MachineService: MachinePart, OwnerRouting {
             _ = tools.roster.add(controller, as: machine.machine.name)
             let id = machine.machine.definition.id
             if let held = machine.devices, MachineProcess.adopt(folder: tools.folder(of: machine.machine.name), machine: id) != nil {
-                devices.adopt(held, of: id)
+                tools.devices.adopt(held, of: id)
             }
             if let arrival = machine.incoming ?? machine.arrived { tools.roster.note(arrival.migration, brings: controller) }
         }
