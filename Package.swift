@@ -451,8 +451,8 @@ let package = Package(
             "ControllerTests",
             [
                 "TestSupport", "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Failover", "Heartbeat", "MachineRules",
-                "Membership", "NodeContext", "NodeHost", "NodeStorage", "QEMU", "SCSI", "SeededRandom", "SharedDisks", "UnixSockets",
-                "VMBackup", "VMMigration", "VMProcess", "VMReplication", "VMRuntime", "Watchdog", logging,
+                "Membership", "NodeClient", "NodeContext", "NodeHost", "NodeStorage", "QEMU", "SCSI", "SeededRandom", "SharedDisks",
+                "UnixSockets", "VMBackup", "VMMigration", "VMProcess", "VMReplication", "VMRuntime", "Watchdog", logging,
             ]),
         tests(
             "NodeServiceTests",

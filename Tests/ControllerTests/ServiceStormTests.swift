@@ -20,6 +20,22 @@ struct ServiceStormTests {
         #expect(site.violation == nil, "APUS_SEED=\(seed)\n\(site.trace.joined(separator: "\n"))")
     }
 
+    /// Each seed runs many migrations, so this test uses only every eighth seed.
+    @Test(
+        "faults during a migration violate no invariant", .serialized,
+        arguments: Array(stride(from: seeds.lowerBound, to: seeds.upperBound, by: 8)))
+    func migrationFaults(seed: UInt64) async throws {
+        let results = try await MigrationStorm.runAll(seed: seed)
+        for result in results {
+            #expect(result.site.violation == nil, "APUS_SEED=\(seed), \(result.test)\n\(result.site.trace.joined(separator: "\n"))")
+        }
+        let reached = Set(results.filter { $0.faultPhase == $0.test.moment.phase }.map(\.test))
+        #expect(reached == Set(MigrationStorm.Case.tested))
+        #expect(Set(reached.map(\.moment)) == Set(MigrationStorm.Moment.allCases))
+        #expect(Set(reached.map(\.fault)) == Set(MigrationStorm.Fault.allCases))
+        #expect(Set(results.compactMap(\.end)) == Set(MigrationStorm.End.allCases))
+    }
+
     private let vm3 = VMName(unchecked: "vm3")
 
     @Test(

@@ -21,6 +21,12 @@ final class ServiceStorm {
         case recovery
         /// The event log reports a failover only after the guest has started.
         case trueEvents
+        /// A guest resumes only on its owner, and only with the newest memory.
+        case currentMemory
+        /// A migration keeps the guest's memory, unless its only copy was killed, and ends on the node that its record names.
+        case migrationResult
+        /// A migration leaves no QEMU, controller or state file on another node, and the next migration succeeds.
+        case noRemains
     }
 
     /// A deliberate defect, which shows that the storm detects violations.
@@ -30,8 +36,8 @@ final class ServiceStorm {
     private let clock = SteppedClock()
     /// A memory file system, because the services sync their state files.
     private let directory = "/dev/shm/apus-storm-\(UUID().uuidString.prefix(8))"
-    private var nodes: [StormNode] = []
-    private var random: SeededGenerator
+    private(set) var nodes: [StormNode] = []
+    var random: SeededGenerator
     private var faulty: Set<NodeID> = []
     /// The guests that must keep running.
     private var protected: [StormSite.Guest] = []
@@ -39,12 +45,13 @@ final class ServiceStorm {
 
     /// Runs `body` on a cluster that has one running VM on each of n1, n2 and n3.
     ///
+    /// - Parameter network: Connects the services for migrations. The cluster then has only the VM on n1.
     /// - Returns: The final state, with the trace and the first violation.
     static func run(
-        nodes: UInt16 = 3, seed: UInt64 = 0, defect: Defect? = nil,
+        nodes: UInt16 = 3, seed: UInt64 = 0, defect: Defect? = nil, network: ClusterNetwork? = nil,
         _ body: (ServiceStorm) async throws -> Void
     ) async throws -> StormSite {
-        let storm = try await ServiceStorm((1...nodes).map(TestNode.init), seed: seed, defect: defect)
+        let storm = try await ServiceStorm((1...nodes).map(TestNode.init), seed: seed, defect: defect, network: network)
         do {
             try await storm.repair()
             try await body(storm)
@@ -57,12 +64,12 @@ final class ServiceStorm {
         return result
     }
 
-    private init(_ members: [TestNode], seed: UInt64, defect: Defect?) async throws {
+    private init(_ members: [TestNode], seed: UInt64, defect: Defect?, network: ClusterNetwork?) async throws {
         let log = try await MemoryLog(clock: TestClock(), members: members)
-        for owner in [n1, n2, n3] { try await log.addMachine(VMName(unchecked: "vm\(owner.id)"), on: owner) }
+        for owner in network == nil ? [n1, n2, n3] : [n1] { try await log.addMachine(VMName(unchecked: "vm\(owner.id)"), on: owner) }
         var state = await log.state
         state.appliedIndex = await log.index
-        site = SharedSite(StormSite(state: state, clock: clock, defect: defect))
+        site = SharedSite(StormSite(state: state, clock: clock, defect: defect), network: network)
         random = SeededGenerator(seed: seed)
         nodes = members.map { StormNode($0, site: site, directory: "\(directory)/\($0.name)") }
         for node in nodes { try await node.repair() }
@@ -126,7 +133,8 @@ final class ServiceStorm {
         // Outages that are hours apart do not reach the limits for crashes and node failures.
         clock.advance(by: .seconds(10_000))
         try await wait(steps: 1)
-        protected = site.current.guests.filter(site.current.isExecuting)
+        // A migration interrupts its guest.
+        if site.network == nil { protected = site.current.guests.filter(site.current.isExecuting) }
     }
 
     private func controller(of vm: VMName) throws -> any ManagedVM {

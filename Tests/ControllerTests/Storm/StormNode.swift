@@ -26,7 +26,7 @@ final class StormNode {
     let node: TestNode
     private(set) var service: StormService?
     private let site: SharedSite
-    private let directory: String
+    let directory: String
     private var lease = HeartbeatLease()
     private var publishedLease: Bool?
     private var guestGuard = GuestGuard()

@@ -58,7 +58,10 @@ extension StormPorts: MemoryRuntime {
     }
 
     func read(_ machine: VirtualMachine) async throws -> OwnershipRecord {
-        let state = await call { $0.hasQuorum(id) && $0[id].reachesSAN ? $0.state : nil }
+        try record(of: machine, in: await call { $0.hasQuorum(id) && $0[id].reachesSAN ? $0.state : nil })
+    }
+
+    private func record(of machine: VirtualMachine, in state: ClusterState?) throws -> OwnershipRecord {
         guard let inLog = state?.machines[machine.name], let owner = state?.nodes[inLog.owner] else {
             throw APIError(.unreachable, "The owner of \(machine.name) is not known.")
         }
@@ -72,7 +75,10 @@ extension StormPorts: MemoryRuntime {
         guard !site.current[id].failsToStart else {
             throw MemoryQEMU.Failure(reason: "QEMU exited after \(site.current.clock.now.components.seconds) s without a bridge.")
         }
-        let qemu = try await MemoryQEMU(machine: launch.machine.definition.id, in: launch.folder)
+        let qemu = try await MemoryQEMU(machine: launch.machine.definition.id, in: launch.folder) { [site] command, qemu in
+            site.network == nil ? nil : site.update { $0.execute(command, in: qemu) }
+        }
+        if launch.isIncoming { qemu.runState = "inmigrate" }
         await call { site in
             site.guests.append(StormSite.Guest(vm: launch.machine.name, node: id, qemu: qemu))
             site.record("n\(id) launches \(launch.machine.name)")
@@ -83,6 +89,44 @@ extension StormPorts: MemoryRuntime {
 
     func cleanUp(after machine: VirtualMachine, in folder: MachineFolder) {}
     func quiesce(_ extents: [Extent]) async -> Bool { await call { $0[id].canWrite } }
+}
+
+// MARK: Migrations
+
+extension StormPorts {
+    func readToLeave(_ machine: VirtualMachine) async throws -> OwnershipRecord {
+        try record(of: machine, in: await call { $0.hasQuorum(id) ? $0.state : nil })
+    }
+
+    func read(_ machine: VirtualMachine, orderedUnder epoch: UInt64) async throws -> OwnershipRecord {
+        let timeout = APIError(.unreachable, "The log has not reached epoch \(epoch).")
+        try await poll(within: .seconds(2), every: .milliseconds(10), else: timeout) { try await read(machine).epoch >= epoch }
+        return try await read(machine)
+    }
+
+    func acceptSwitchover(of machine: VirtualMachine, at epoch: UInt64) async throws -> OwnershipRecord? {
+        let record = try await read(machine, orderedUnder: epoch)
+        return record.owner == TestNode(id.rawValue).name && record.epoch == epoch ? record : nil
+    }
+
+    func handOver(_ machine: VirtualMachine, to successor: OwnershipRecord) async -> OwnershipWrite {
+        await call { site in
+            guard let owner = site.state.node(named: successor.owner)?.id, site.ring.contains(owner) else {
+                return .notWritten("\(successor.owner) is no longer online.")
+            }
+            let change = OwnerChange(
+                machine: machine.name, from: id, to: owner, epoch: successor.epoch, cause: owner == id ? .reconciliation : .migration)
+            let outcome = site.submit(.changeOwner(change: change), by: id)
+            return outcome == .applied ? .written : .notWritten("\(outcome).")
+        }
+    }
+
+    func outrank(_ current: OwnershipRecord, with record: OwnershipRecord, of machine: VirtualMachine) async throws -> OwnershipRecord {
+        var next = record
+        next.epoch = try await readToLeave(machine).epoch + 1
+        guard await handOver(machine, to: next) == .written else { throw APIError(.unreachable, "The owner was not changed.") }
+        return next
+    }
 }
 
 // MARK: Cluster follower
@@ -122,7 +166,8 @@ extension StormPorts: FailoverOnlyNodes {
         let peer = try peer(node, in: site)
         let count = site.state.machines(ownedBy: peer).count
         var facts = NodeFacts.sample(
-            node, totalMiB: 8_192, freeMiB: 8_192 - 512 * count, disks: site[peer].reachesSAN ? [volume] : [], machinesRunning: count)
+            node, acceleration: .tcg, totalMiB: 8_192, freeMiB: 8_192 - 512 * count, disks: site[peer].reachesSAN ? [volume] : [],
+            machinesRunning: count)
         facts.isCompared = site[peer].gate?.mayStart ?? true
         return facts
     }

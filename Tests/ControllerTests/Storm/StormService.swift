@@ -1,3 +1,4 @@
+import ClusterAPI
 import ClusterModel
 import Executors
 import Foundation
@@ -5,20 +6,21 @@ import Heartbeat
 import NodeContext
 import NodeHost
 import NodeStorage
+import VMMigration
 
 @testable import Failover
+@testable import VMProcess
 @testable import VMRuntime
 
-/// One run of a node service, with the real VM controllers, cluster follower and failover coordinator.
+/// One run of a node service, with the real VM service, VM controllers, cluster follower and failover coordinator.
 ///
 /// The coordinator runs its own loops. The follower's rounds use sockets and processes, so each step waits until they have ended.
 final class StormService {
-    let tools: MachineTools
+    let machines: MachineService
     /// Whether the service has determined its quorum state, and so pauses guests itself.
     private(set) var followsQuorum = false
 
     private let ports: StormPorts
-    private let follower: ClusterFollower
     private let executor = SteppedExecutor()
     private let changes = Inbox<Void>(keepsLast: true)
     private let coordinator: Task<Void, Never>
@@ -29,14 +31,18 @@ final class StormService {
 
     init(_ node: TestNode, site: SharedSite, directory: String) throws {
         let (ports, clock) = (StormPorts(id: node.id, site: site), site.current.clock)
-        let tools = try ports.tools(of: node, in: directory, clock: clock)
+        let tools = try ports.tools(of: node, in: directory, clock: clock, connections: site.network?.connections(of: ports) ?? [:])
         try tools.heartbeat.assign(
             HeartbeatAssignment(cluster: UUID(), node: node.id, volumes: [], lastLoss: 0, allowsIsolation: true, hasWatchdog: false))
-        for stored in try tools.store.load().machines { _ = tools.roster.add(VMController(stored, tools: tools), as: stored.machine.name) }
-        (self.ports, self.tools) = (ports, tools)
-        follower = ClusterFollower(
-            tools: tools, volumes: ports, maker: MachineMaker(tools: tools),
-            images: ImageLibrary(environment: tools.environment, storage: tools.storage))
+        let environment = tools.environment
+        let volumes = VolumeAccess(
+            context: .absent(on: environment.configuration), storage: tools.storage,
+            watchdog: WatchdogProcess(nil, runtime: directory + "/run", logger: silentLogger), logger: silentLogger)
+        self.ports = ports
+        machines = try MachineService(
+            tools: tools, volumes: volumes, registration: ports, firewalls: VMFirewalls(environment: environment),
+            reservedAddresses: ReservedAddresses(environment: environment, host: tools.networks.addresses))
+        site.network?.attach(RouteTable(MachineService.routes, of: machines), as: node.id)
         let failover = FailoverCoordinator(
             node: node.name, log: ports, changes: changes, nodes: ports, devices: ports, heartbeats: ports, clock: clock,
             logger: silentLogger)
@@ -44,6 +50,7 @@ final class StormService {
         site.update { ($0[node.id].service, $0[node.id].gate) = (.running, tools.environment.gate) }
     }
 
+    var tools: MachineTools { machines.tools }
     private var host: StormSite.Host { ports.site.current[ports.id] }
 
     /// Runs the service until it is idle or its host freezes.
@@ -53,7 +60,7 @@ final class StormService {
         let (hasNews, isPeriodic) = (host.replica.appliedIndex != appliedIndex, stepCount.isMultiple(of: 4))
         appliedIndex = host.replica.appliedIndex
         if hasNews { changes.put(()) }
-        rounds = Task { [follower] in await follower.runRounds(hasNews: hasNews, isPeriodic: isPeriodic) }
+        rounds = Task { [follower = machines.follower] in await follower.runRounds(hasNews: hasNews, isPeriodic: isPeriodic) }
         guard await finishRounds() else { return }
         let gate = tools.environment.gate
         if gate.openEpoch != nil || gate.isIsolated || gate.hasLostQuorum { followsQuorum = true }
@@ -85,7 +92,11 @@ final class StormService {
         _ = await finishRounds()
         coordinator.cancel()
         await executor.runUntilIdle()
-        _ = await tools.roster.askAll { await $0.close() }
+        let requests = ports.site.network?.detach(ports.id) ?? []
+        await machines.jobs.stop(.migration)
+        for controller in tools.roster.all.values { await controller.arrival?.close() }
+        for request in requests { await request.value }
+        await machines.close()
         // The controllers and the roster refer to each other, which would keep their file descriptors open.
         for (name, controller) in tools.roster.all { tools.roster.remove(controller, named: name) }
     }

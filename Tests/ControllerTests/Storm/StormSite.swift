@@ -43,6 +43,10 @@ struct StormSite: Sendable {
         let vm: VMName
         let node: NodeID
         let qemu: MemoryQEMU
+        /// The reply to `query-migrate`.
+        var transferStatus = "none"
+        /// The value of ``MigrationLink/memoryVersion`` that this QEMU's memory has; nil if it has no complete memory.
+        var memoryVersion: Int?
     }
 
     /// How long Corosync takes to form a new membership.
@@ -57,6 +61,7 @@ struct StormSite: Sendable {
     private(set) var leader: NodeID?
     /// Every QEMU that was started, oldest first.
     var guests: [Guest] = []
+    var link = MigrationLink()
     private(set) var trace: [String] = []
     private(set) var violation: ServiceStorm.Invariant?
     private var epoch: UInt64 = 0
@@ -147,9 +152,12 @@ struct StormSite: Sendable {
     func isExecuting(_ guest: Guest) -> Bool { guest.qemu.isRunning && self[guest.node].isAwake && !self[guest.node].areGuestsSuspended }
     func executing(_ vm: VMName) -> [NodeID] { guests.filter { $0.vm == vm && isExecuting($0) }.map(\.node) }
 
-    /// A paused or frozen guest counts as a writer, because its QEMU can have pending requests.
+    /// A paused or frozen guest counts as a writer, because its QEMU can have pending requests. The source of a completed transfer has
+    /// released its disks.
     mutating func checkSingleWriter() {
-        for (vm, instances) in Dictionary(grouping: guests.filter { $0.qemu.resumeCount > 0 }, by: \.vm) {
+        for (vm, instances) in Dictionary(
+            grouping: guests.filter { $0.qemu.resumeCount > 0 && $0.qemu.runState != "postmigrate" }, by: \.vm)
+        {
             for old in instances.dropLast() where self[old.node].isRegistered && !old.qemu.process.hasEnded {
                 fail(.singleWriter, "an outdated instance of \(vm) on n\(old.node) can write to the volume")
             }
@@ -160,8 +168,13 @@ struct StormSite: Sendable {
 /// The ``StormSite`` that the test and all node services share.
 final class SharedSite: Sendable {
     private let site: Mutex<StormSite>
+    /// nil if the storm has no migrations.
+    let network: ClusterNetwork?
 
-    init(_ site: StormSite) { self.site = Mutex(site) }
+    init(_ site: StormSite, network: ClusterNetwork?) {
+        self.site = Mutex(site)
+        self.network = network
+    }
 
     var current: StormSite { site.withLock { $0 } }
 

@@ -15,14 +15,21 @@ extension StorageAccess {
     /// The storage of a node that sees no disk.
     static func absent(on configuration: NodeSettings, host: HostCapabilities) throws -> StorageAccess {
         let (node, directories) = (configuration.node, configuration.directories)
-        let context = ClusterContext(
-            settings: NodeSettings(node: node, addresses: LocalAddresses(cluster: "", migration: ""), san: nil),
-            folder: ClusterFolder(state: directories.state), shown: NoListener(), logger: silentLogger)
+        let context = ClusterContext.absent(on: configuration)
         let volumeGuard = VolumeGuard.following(context)
         let backends = try BackendPaths(
             node: node, runtime: directories.runtime, context: context, host: host, volumeGuard: volumeGuard, logger: silentLogger)
         return StorageAccess(
             configuration: nil, node: node, dataPath: AbsentPath(), backends: backends, volumeGuard: volumeGuard, logger: silentLogger)
+    }
+}
+
+extension ClusterContext {
+    /// The context of a node whose cluster engine does not run.
+    static func absent(on configuration: NodeSettings) -> ClusterContext {
+        ClusterContext(
+            settings: NodeSettings(node: configuration.node, addresses: LocalAddresses(cluster: "", migration: ""), san: nil),
+            folder: ClusterFolder(state: configuration.directories.state), shown: NoListener(), logger: silentLogger)
     }
 }
 

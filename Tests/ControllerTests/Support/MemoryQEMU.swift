@@ -1,4 +1,5 @@
 import ClusterModel
+import Executors
 import Foundation
 import Glibc
 import Synchronization
@@ -11,18 +12,27 @@ import UnixSockets
 final class MemoryQEMU: Sendable {
     struct Failure: Error { var reason: String }
 
+    /// Handles a command before the built-in simulation does, and returns its reply; nil if it does not handle the command.
+    typealias Handler = @Sendable (_ command: String, MemoryQEMU) -> String?
+
+    static let success = #""return": {}"#
+    static func failure(_ reason: String) -> String { #""error": {"class": "GenericError", "desc": "\#(reason)"}"# }
+
     private struct State {
         var runState = "prelaunch"
         var resumeCount = 0
         var failingCommand: String?
         var ignoresPowerButton = false
         var devices = ["disk0"]
+        var isStopped = false
+        var connection: Int32?
     }
 
     let process: MachineProcess
     /// The shell exits when this pipe closes, so it cannot outlive the tests.
     private let input = Pipe()
     private let listener: Int32
+    private let handler: Handler?
     private let state = Mutex(State())
 
     /// The run state that the monitor reports.
@@ -45,11 +55,17 @@ final class MemoryQEMU: Sendable {
         get { state.withLock { $0.devices } }
         set { state.withLock { $0.devices = newValue } }
     }
+    /// Whether the process behaves as after SIGSTOP: its commands wait.
+    var isStopped: Bool {
+        get { state.withLock { $0.isStopped } }
+        set { state.withLock { $0.isStopped = newValue } }
+    }
     /// How often the guest was told to run.
     var resumeCount: Int { state.withLock { $0.resumeCount } }
     var isRunning: Bool { runState == "running" && !process.hasEnded }
 
-    init(machine: UUID, in folder: MachineFolder) async throws {
+    init(machine: UUID, in folder: MachineFolder, handler: Handler? = nil) async throws {
+        self.handler = handler
         try FileManager.default.createDirectory(atPath: folder.path, withIntermediateDirectories: true)
         let shell = try startProgram(["/bin/sh", "-c", "read line", "qemu", "-uuid", machine.uuidString], input: input)
         guard let identity = ProcessIdentity.current(shell.processIdentifier) else { throw Failure(reason: "The shell has exited.") }
@@ -65,7 +81,9 @@ final class MemoryQEMU: Sendable {
         }
         Thread.detachNewThread { [self] in
             while case let connection = accept(listener, nil, nil), connection >= 0 {
+                state.withLock { $0.connection = connection }
                 serve(connection)
+                state.withLock { $0.connection = nil }
                 close(connection)
             }
             close(listener)
@@ -78,29 +96,60 @@ final class MemoryQEMU: Sendable {
         try await process.kill()
     }
 
+    /// Kills the process without waiting for its end.
+    func exit() { if !process.hasEnded { Glibc.kill(process.processID, SIGKILL) } }
+
+    func resume() { state.withLock { ($0.runState, $0.resumeCount) = ("running", $0.resumeCount + 1) } }
+
+    /// Sends an event to the client of the monitor, if there is one.
+    func emit(_ event: String, data: String = "{}") {
+        let time = Int(Date().timeIntervalSince1970 * 1e6)
+        write(
+            #"{"timestamp": {"seconds": \#(time / 1_000_000), "microseconds": \#(time % 1_000_000)}, "event": "\#(event)", "data": \#(data)}"#
+        )
+    }
+
+    private func write(_ line: String) {
+        state.withLock { state in
+            if let connection = state.connection { _ = send(connection, line + "\r\n", line.utf8.count + 2, Int32(MSG_NOSIGNAL)) }
+        }
+    }
+
+    private struct Request: Decodable {
+        var id: String
+        var execute, outOfBand: String?
+        var withdrawn: Bool?
+
+        enum CodingKeys: String, CodingKey {
+            case id, execute, withdrawn
+            case outOfBand = "exec-oob"
+        }
+    }
+
     private func serve(_ connection: Int32) {
-        func write(_ line: String) { _ = send(connection, line + "\r\n", line.utf8.count + 2, Int32(MSG_NOSIGNAL)) }
         write(#"{"QMP": {"version": {"qemu": {"micro": 0, "minor": 2, "major": 7}, "package": ""}, "capabilities": ["oob"]}}"#)
-        var line: [UInt8] = []
-        var byte: UInt8 = 0
-        while recv(connection, &byte, 1, 0) == 1 {
-            line.append(byte)
-            guard byte == UInt8(ascii: "\n") else { continue }
-            struct Request: Decodable { var execute, id: String }
-            guard !process.hasEnded, let request = try? JSONDecoder().decode(Request.self, from: Data(line)) else { return }
-            line = []
-            write(#"{\#(reply(to: request.execute)), "id": "\#(request.id)"}"#)
-            if request.execute == "quit" {
-                Glibc.kill(process.processID, SIGKILL)
-                return
+        var (received, buffer) = (Data(), [UInt8](repeating: 0, count: 1_024))
+        while case let count = recv(connection, &buffer, 1_024, 0), count > 0 {
+            received.append(buffer, count: count)
+            while let end = received.firstIndex(of: UInt8(ascii: "\n")) {
+                let canRun = pollBlocking(until: .now + .seconds(600), every: .milliseconds(50)) { () -> Bool? in
+                    process.hasEnded ? false : isStopped ? nil : true
+                }
+                guard canRun == true, let request = try? JSONDecoder().decode(Request.self, from: received[..<end]),
+                    let command = request.execute ?? request.outOfBand
+                else { return }
+                received = Data(received[(end + 1)...])
+                write(#"{\#(request.withdrawn == true ? Self.failure("withdrawn") : reply(to: command)), "id": "\#(request.id)"}"#)
+                if command == "quit" { return exit() }
             }
         }
     }
 
     private func reply(to command: String) -> String {
-        if command == failingCommand { return #""error": {"class": "GenericError", "desc": "injected failure"}"# }
+        if command == failingCommand { return Self.failure("injected failure") }
+        if let reply = handler?(command, self) { return reply }
         switch command {
-        case "cont": state.withLock { ($0.runState, $0.resumeCount) = ("running", $0.resumeCount + 1) }
+        case "cont": resume()
         // A migration that was canceled at the switchover, and that only `migrate-continue` ends.
         case "query-migrate" where runState == "finish-migrate": return #""return": {"status": "cancelling"}"#
         case "migrate-continue": runState = "paused"
@@ -114,6 +163,6 @@ final class MemoryQEMU: Sendable {
         case "qmp_capabilities", "query-migrate", "migrate_cancel", "quit": break
         default: return #""error": {"class": "CommandNotFound", "desc": "\#(command) is not simulated"}"#
         }
-        return #""return": {}"#
+        return Self.success
     }
 }

@@ -1,13 +1,14 @@
 import ClusterAPI
 import ClusterModel
 import Foundation
-import NodeContext
 import NodeStorage
 import SharedDisks
 import VMMigration
 import VMProcess
 import VMReplication
 
+@testable import NodeClient
+@testable import NodeContext
 @testable import NodeHost
 @testable import QEMU
 @testable import VMRuntime
@@ -20,11 +21,21 @@ protocol MemoryRuntime: MachineRegistry, VMLauncher {
 
 extension MemoryRuntime {
     /// The tools of a new node service, with its files in `directory`.
-    func tools(of node: TestNode = n1, in directory: String, clock: any NodeClock, sites: SiteState = SiteState()) throws -> MachineTools {
+    ///
+    /// - Parameter connections: The nodes that the service can call, including itself.
+    func tools(
+        of node: TestNode = n1, in directory: String, clock: any NodeClock, sites: SiteState = SiteState(),
+        connections: [NodeName: any EndpointCaller] = [:]
+    ) throws -> MachineTools {
         var directories = NodeDirectories()
         (directories.state, directories.runtime) = (directory + "/state", directory + "/run")
         var configuration = NodeSettings(node: node.name, addresses: LocalAddresses(cluster: "127.0.0.1", migration: "127.0.0.1"), san: nil)
         (configuration.directories, configuration.outgoingMigrations, configuration.incomingMigrations) = (directories, 2, 2)
+        let nodes = connections.keys.sorted().map { NodeAddress(name: $0, cluster: "127.0.0.1", migration: "127.0.0.1") }
+        let peers = try Peers(node: node.name, cluster: "office", nodes: nodes) { (peer, _) throws(APIError) in
+            guard let connection = connections[peer] else { throw unsupported }
+            return NodeClient(caller: connection)
+        }
         let user = MachineUser(name: "qemu", userID: 65_534, groupID: 65_534, groups: [])
         let cpu = HostCPU(cpuinfo: "")
         let facts = QEMUFacts(
@@ -33,9 +44,7 @@ extension MemoryRuntime {
         let hypervisor = Hypervisor(
             Hypervisor.Host(acceleration: .tcg, allowsVhostNet: false, cpu: cpu, user: user, cache: directory + "/facts"),
             status: Hypervisor.Status(facts: facts))
-        let environment = NodeEnvironment(
-            configuration: configuration, registry: self, peers: try Peers(configuration: configuration, cluster: "office", nodes: []),
-            logger: silentLogger)
+        let environment = NodeEnvironment(configuration: configuration, registry: self, peers: peers, logger: silentLogger)
         let host = HostCapabilities(machineUser: user, users: MachineUsers(like: user, in: .standard), hypervisor: hypervisor, cpu: cpu)
         return MachineTools(
             environment: environment, storage: try .absent(on: configuration, host: host), host: host,
@@ -54,7 +63,7 @@ extension MemoryRuntime {
     func filterSenders(of machine: VirtualMachine, hasNewTaps: Bool) {}
     func loadFirewall(of machine: VirtualMachine, newAdapters: [String]) {}
 
-    // MARK: Migration, creation and deletion, which only the lab tests cover
+    // MARK: Migration, creation and deletion, which most tests do not need
 
     func readToLeave(_ machine: VirtualMachine) throws -> OwnershipRecord { throw unsupported }
     func read(_ machine: VirtualMachine, orderedUnder epoch: UInt64) throws -> OwnershipRecord { throw unsupported }
