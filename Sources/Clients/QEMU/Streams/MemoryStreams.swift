@@ -31,7 +31,7 @@ public struct MemoryStreams: Sendable {
     /// How many carry one machine's memory side by side.
     public let connections: Int
     /// Replaces the sending relay in tests, because the real one needs root and certificates.
-    @TaskLocal static var simulatedSender: (@Sendable (MachineFolder) throws(MachineProcessError) -> SendingRelay)?
+    @TaskLocal static var simulatedSender: (any RelayStarter)?
 
     /// - Parameter connections: nil for as many as the processors can serve while guests run: one thread encrypts each.
     public init(identityFolder: String, user: MachineUser, connections: Int? = nil) {
@@ -57,7 +57,7 @@ public struct MemoryStreams: Sendable {
     public func startSender(
         _ cargo: RelayCargo = .memory, of migration: UUID, from folder: MachineFolder, to destination: String, isMultifd: Bool = false
     ) async throws(MachineProcessError) -> SendingRelay {
-        if let start = Self.simulatedSender { return try start(folder) }
+        if let sender = Self.simulatedSender { return try sender.start(in: folder) }
         await Self.end(cargo, in: folder)
         return try await onOwnThread("send \(folder.path)") { () throws(MachineProcessError) in
             let socket = folder.leavingSocket(for: cargo)
@@ -122,6 +122,11 @@ public struct MemoryStreams: Sendable {
     public static func end(_ cargo: RelayCargo = .memory, in folder: MachineFolder) async {
         await DetachedProgram.running(record: folder.relayRecord(of: cargo))?.end()
     }
+}
+
+/// Starts the sending relay of a VM.
+protocol RelayStarter: Sendable {
+    func start(in folder: MachineFolder) throws(MachineProcessError) -> SendingRelay
 }
 
 /// A socket that somebody may connect to; a program that is started gets it as its standard input.
