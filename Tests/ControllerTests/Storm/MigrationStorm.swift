@@ -51,15 +51,11 @@ final class MigrationStorm {
     }
 
     private static func run(_ test: Case, seed: UInt64) async throws -> Result {
-        let (network, relays) = (ClusterNetwork(), SimulatedRelays())
+        let network = ClusterNetwork()
         var migration: MigrationStorm?
         let site = try await ServiceStorm.run(seed: seed, network: network) { storm in
             migration = MigrationStorm(test, in: storm, network: network)
-            let start: @Sendable (MachineFolder) throws(MachineProcessError) -> SendingRelay = {
-                [site = storm.site] folder throws(MachineProcessError) in
-                try relays.start(in: folder, isLinkCut: site.current.link.isCut)
-            }
-            try await MemoryStreams.$simulatedSender.withValue(start) { try await migration?.run() }
+            try await MemoryStreams.$simulatedSender.withValue(SimulatedRelays(site: storm.site)) { try await migration?.run() }
         }
         var result = migration?.result ?? Result(test: test, site: site)
         result.site = site

@@ -4,15 +4,18 @@ import Synchronization
 @testable import QEMU
 
 /// Stands in for the sending `apus-relay` processes. ``MigrationLink`` simulates the memory that they would carry.
-final class SimulatedRelays: Sendable {
+final class SimulatedRelays: RelayStarter {
+    private let site: SharedSite
     private let connections = Mutex<[Int32]>([])
+
+    init(site: SharedSite) { self.site = site }
 
     deinit { connections.withLock { for connection in $0 { close(connection) } } }
 
     /// Returns a relay whose confirmation is already in its control connection.
-    func start(in folder: MachineFolder, isLinkCut: Bool) throws(MachineProcessError) -> SendingRelay {
+    func start(in folder: MachineFolder) throws(MachineProcessError) -> SendingRelay {
         let path = folder.leavingSocket(for: .memory)
-        guard !isLinkCut, let process = ProcessIdentity.current(getpid()) else {
+        guard !site.current.link.isCut, let process = ProcessIdentity.current(getpid()) else {
             throw .endedAtStart(program: "apus-relay", words: "The destination does not respond.")
         }
         unlink(path)
