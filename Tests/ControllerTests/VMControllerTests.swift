@@ -72,6 +72,8 @@ struct VMControllerTests {
     func superseded() async throws {
         try await withController { rig in
             let (vm, site) = try await rig.replicateToUnreachableSite(policy: .start)
+            // No failover can supersede a VM whose first copy has not begun.
+            try await rig.log.commit(.changeReplication(vm: vm, change: .beginFirstCopy))
             let qemu = try await rig.boot()
             var remote = await rig.log.state
             remote.machines[Rig.web]?.replication?.generation = 2
