@@ -66,7 +66,7 @@ on "$old" $prefix/n1 vm create "$work/web.yaml" --image "$work/guest.img"
 on "$old" $prefix-dr/n1 vm create "$work/files.yaml"
 on "$old" $prefix/n1 vm start web --on n1
 on "$old" $prefix/n1 replica add web --to dr --every 1h
-on "$old" $prefix-dr/n1 replica add files --every 1h
+on "$old" $prefix-dr/n1 replica add files --to hq --every 1h
 await "the guest" answers
 replicate
 "$new/apus" lab exec --prefix $prefix client -- "$new/apus-lab-client" echo $address --interval-ms 20 >"$work/connection.json" &
