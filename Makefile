@@ -10,7 +10,7 @@ TEST = SWIFT=$(SWIFT) Lab/test.sh
 # Debug programs are always in .build/debug. SWIFTPM_BUILD_DIR moves the release build.
 BUILD = $(or $(SWIFTPM_BUILD_DIR),.build)
 
-.PHONY: help setup build build-tests clean check format lint test test-changed test-all test-backups test-hosts qualify qualify-report storm operation-storm site-storm site-soak simulate demo lab lab-down bench bench-publish package installer repository docs
+.PHONY: help setup build build-tests clean check format lint test test-changed test-backups qualify qualify-report soak compare-programs storm operation-storm site-storm site-soak simulate demo lab lab-down bench bench-publish package installer repository docs
 
 help:
 	@echo "make setup    install missing Debian packages and create the system user (root)"
@@ -18,13 +18,13 @@ help:
 	@echo "make lint     check Swift formatting, the types of the web console and the shell scripts"
 	@echo "make format   format the Swift sources"
 	@echo "make clean    delete the build cache, which all checkouts share"
-	@echo "make test     build, lint and run the standard tests, as CI does (root); ONLY=Migration selects tests, SLOWEST=30 lists the slowest, RECORD=1 updates Tests/costs.txt"
+	@echo "make test     build, lint and run the standard tests, as CI does (root); ONLY=Migration selects tests, ALL=1 adds the slow tests and all cases, SLOWEST=30 lists the slowest, RECORD=1 updates Tests/costs.txt"
 	@echo "make test-changed run only the steps of make test whose inputs have changed since they passed on this host"
-	@echo "make test-all run all tests with all their cases, or continue an interrupted run; AGAIN=1 also repeats the steps that have passed"
 	@echo "make test-backups run the backup tests with the restic of Debian 13 and an S3 server; ONLY=Restic selects tests"
-	@echo "make test-hosts test the packages of make package on emulated Debian hosts, or continue an interrupted run; AGAIN=1 as above"
-	@echo "make qualify  continue the release checks of COMMIT=HEAD for MINUTES=60; ONLY=name repeats steps, RELEASES=directory adds the checks of earlier releases"
-	@echo "make qualify-report list each release check as proven, stale, failed, flaky, inconclusive or not run"
+	@echo "make qualify  continue the release checks of COMMIT=HEAD for at most MINUTES=240; RELEASES=directory has the data of earlier releases, ONLY=name selects a stage or repeats steps"
+	@echo "make qualify-report list the state and the commit of each release check, and the minutes of each stage; RECORD=1 updates Tests/release-costs.txt"
+	@echo "make soak     run the other tests of COMMIT=HEAD for MINUTES=60, starting with those that have not run for longest; ONLY=name selects steps"
+	@echo "make compare-programs measure what release programs save in the labs; ONLY=name selects tests, BIN=directory uses prebuilt programs"
 	@echo "make storm    inject node, link and array faults while guests write to disk; MINUTES=20 sets the duration, SEED=1 the fault sequence, STORAGE=ceph the storage"
 	@echo "make operation-storm run random commands concurrently, with faults, and verify all disks and copies; MINUTES=100, SEED=1, STORAGE=iscsi, ceph, mixed or nfs"
 	@echo "make site-storm cut the link and kill nodes at two sites, and verify the recovery points; MINUTES=100, SEED=1"
@@ -64,18 +64,15 @@ lint:
 	@Lab/setup.sh browser
 	SWIFT=$(SWIFT) Lab/lint.sh
 
+SETUP_ALL = Lab/setup.sh browser && Lab/setup.sh files && Lab/setup.sh s3 && Lab/setup.sh directory
+TEST_SETUP = $(if $(ALL),$(SETUP_ALL),Lab/setup.sh browser)
 test:
-	@Lab/setup.sh browser
+	@$(TEST_SETUP)
 	@$(TEST) $(if $(RECORD),--record) $(ONLY)
 
 test-changed:
-	@Lab/setup.sh browser
+	@$(TEST_SETUP)
 	@$(TEST) --changed $(ONLY)
-
-SETUP_ALL = Lab/setup.sh browser && Lab/setup.sh files && Lab/setup.sh s3 && Lab/setup.sh directory
-test-all:
-	@$(SETUP_ALL)
-	@$(TEST) --set extended $(if $(AGAIN),,--changed) $(ONLY)
 
 BACKUP_TESTS = Restic $(addprefix BackupLabTests.,BackupMonthTests BackupTaskTests DisasterRecoveryTests \
   ChangeTests/plans ChangeTests/runsAtOnce ChangeTests/runGoesOn ChangeTests/discardDuringBackup)
@@ -84,16 +81,23 @@ test-backups:
 	@Lab/setup.sh s3
 	SWIFT=$(SWIFT) ALL=1 Lab/with-restic.sh trixie Lab/test.sh $(or $(ONLY),$(BACKUP_TESTS))
 
-test-hosts: setup
-	@$(TEST) --set hosts $(if $(AGAIN),,--changed) $(ONLY)
-
 qualify:
 	@$(SETUP_ALL)
-	@$(if $(RELEASES),APUS_RELEASES=$(abspath $(RELEASES))) $(TEST) --qualify $(or $(COMMIT),HEAD) --minutes $(or $(MINUTES),60) $(ONLY)
+	@$(if $(RELEASES),APUS_RELEASES=$(abspath $(RELEASES))) $(TEST) --qualify $(or $(COMMIT),HEAD) --minutes $(or $(MINUTES),240) $(ONLY)
 
 qualify-report:
 	@Lab/setup.sh browser
-	@$(TEST) --report
+	@$(TEST) --report $(if $(RECORD),--record)
+
+soak:
+	@$(SETUP_ALL)
+	@$(TEST) --soak $(or $(COMMIT),HEAD) --minutes $(or $(MINUTES),60) $(ONLY)
+
+COMPARED_TESTS = VMLabTests.EverydayTests FailoverLabTests.FailoverTests BackupLabTests.DisasterRecoveryTests SiteLabTests.SiteManualTests
+compare-programs:
+	@$(TEST_SETUP)
+	$(if $(BIN),,$(RELEASE_BUILD) --target PackagedPrograms)
+	@$(TEST) --compare $(or $(BIN),$(BUILD)/release) $(or $(ONLY),$(COMPARED_TESTS))
 
 STORM_TEST = $(DEBUG_BUILD) StormLabTests && APUS_SEED=$(or $(SEED),1) APUS_STORAGE=$(STORAGE)
 storm: setup

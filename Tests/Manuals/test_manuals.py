@@ -29,7 +29,7 @@ class DataTests(unittest.TestCase):
 
     def test_each_file_has_a_step(self) -> None:
         steps = tomllib.loads((replay.ROOT / "Tests/steps.toml").read_text())
-        self.assertEqual(sorted(steps["release/manual-{}"]["each"]), NAMES)
+        self.assertEqual(sorted(steps["manual/{}"]["each"]), NAMES)
 
 
 class CommandLineTests(unittest.TestCase):

@@ -38,7 +38,13 @@ class Result:
     pressure: float = 0
     stalls: int = 0
     key: str = ""
+    """The hash of all inputs of the step."""
+    scope_key: str = ""
+    """The hash of the step's scope. Only the release checks set this field and the next three."""
     commit: str = ""
+    stage: str = ""
+    started: int = 0
+    """In seconds since 1970."""
     messages: list[str] = field(default_factory=list)
 
 
@@ -87,6 +93,8 @@ def execute(step: Step, root: Path, log: Path, limit: int, detector: host.StallD
     stream = log.with_name(log.name + ".events")
     options = ["--event-stream-version", "0", "--event-stream-output-path", str(stream)] if step.tests else []
     environment = {**os.environ, "APUS_CHECKOUT": str(root), "APUS_LAB": str(root / "Lab")}
+    if step.programs:
+        environment["APUS_PROGRAMS"] = str(root / step.programs)
     with log.open("w") as output:
         def run(command: list[str], seconds: int, grace: int = 0) -> tuple[int, float]:
             supervisor = [sys.executable, "-S", str(Path(__file__).with_name("supervise.py")), str(seconds), str(grace)]

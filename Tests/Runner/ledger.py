@@ -1,7 +1,6 @@
-"""Stores the latest result of each step, and reports what the results prove."""
+"""Stores the latest result of each step, and decides what it proves."""
 
 import json
-from collections import Counter
 from dataclasses import asdict, replace
 from pathlib import Path
 
@@ -9,18 +8,6 @@ from execution import Result
 from steps import replace_file
 
 STATES = ["proven", "stale", "failed", "flaky", "inconclusive", "not run"]
-# The rows of the table in Tests/qualification.md, by the first part of the names of the steps.
-GROUPS = {
-    "check": "Static checks, and unit tests of the web console and the tools",
-    "all": "Swift tests with all cases: rules, simulations and labs",
-    "powershell": "The PowerShell module",
-    "storm": "Fault, operation and site storms of 15 minutes each",
-    "build": "Builds of the Debian packages",
-    "hosts": "Packages on emulated hosts, and the apt repository",
-    "demo": "The demo, from installed packages",
-    "update": "The rolling update from the previous release",
-    "release": "The data and interfaces of earlier releases",
-}
 
 
 class Ledger:
@@ -45,22 +32,18 @@ class Ledger:
         self.write({**results, name: result})
 
 
-def state(result: Result | None, key: str) -> str:
-    """Returns what a result says about a step that now has this key."""
+def state(result: Result | None, key: str, scope_key: str = "") -> str:
+    """Returns what a result says about a step that now has these keys.
+
+    A pass applies until the scope changes. A failure applies only until any input changes, because its fix can be in any module.
+    """
     if result is None or result.verdict in ("not run", "skipped"):
         return "not run"
-    if result.key != key:
-        return "stale"
-    return "proven" if result.verdict == "passed" else result.verdict
+    if result.verdict == "passed":
+        return "proven" if result.key == key or scope_key and result.scope_key == scope_key else "stale"
+    return result.verdict if result.key == key else "stale"
 
 
-def coverage(results: dict[str, Result]) -> str:
-    """Returns the table of Tests/qualification.md. It describes the latest result of each step, at the commit where that step ran."""
-    lines = ["| Checks | Latest results of the steps | Commits |", "|---|---|---|"]
-    for group, title in GROUPS.items():
-        members = [result for name, result in results.items() if name.split("/")[0] == group]
-        counts = Counter(state(result, result.key) for result in members)
-        summary = ", ".join(f"{counts[name]} {'passed' if name == 'proven' else name}" for name in STATES if counts[name])
-        commits = ", ".join(sorted({result.commit for result in members if result.commit}))
-        lines.append(f"| {title} | {summary or 'not run'} | {commits} |")
-    return "\n".join(lines) + "\n"
+def has_failed(result: Result | None) -> bool:
+    """Whether the latest verdict of a step is a failure, with any inputs."""
+    return result is not None and result.verdict in ("failed", "flaky")

@@ -1,129 +1,192 @@
-"""Qualifies a commit in a separate checkout, and reports what is proven."""
+"""Runs the release checks of a commit in a separate checkout: `make qualify` and `make soak`."""
 
+import contextlib
 import fcntl
 import os
-import subprocess
 import time
-from collections import Counter
+from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
+import budget
 import ledger
+import plan
+import report
 import steps
 from execution import Result
-from keys import COVERAGE, LEDGER, MANUAL, Keys, contains
-from scheduler import SETTLING_SECONDS, cost_of, run_steps
+from keys import LEDGER, MANUAL, git, tracked_keys
+from plan import Plan
+from scheduler import LIMIT_SECONDS, SETTLING_SECONDS, Cost, longest_first, run_steps
 from steps import Step, UsageError
 
 
-def git(directory: Path, *arguments: str) -> str:
-    return subprocess.run(["git", *arguments], cwd=directory, stdout=subprocess.PIPE, text=True, check=True, timeout=600).stdout.strip()
-
-
-def export(root: Path, revision: str) -> tuple[Path, str]:
-    """Checks a commit out in a directory that later runs reuse, with their builds. Locks the directory until this process ends."""
-    commit = git(root, "rev-parse", "--short=8", "--verify", revision + "^{commit}")
+@contextlib.contextmanager
+def export(root: Path, revision: str) -> Iterator[Path]:
+    """Checks a commit out in a directory that later runs reuse, with their builds, and locks that directory."""
+    commit = git(root, "rev-parse", "--verify", revision + "^{commit}")
     directory = Path(os.environ.get("APUS_BUILD_CACHE", "/var/cache/apus-build")).resolve() / "qualify"
     directory.mkdir(parents=True, exist_ok=True)
+    lock = os.open(directory, os.O_RDONLY)
     try:
-        fcntl.flock(os.open(directory, os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except BlockingIOError:
-        raise UsageError(f"Another qualification uses {directory}. Wait until it ends.") from None
-    # A killed run can leave the lock of git behind.
-    (directory / ".git/index.lock").unlink(missing_ok=True)
-    git(directory, "init", "--quiet")
-    git(directory, "fetch", "--quiet", "--update-shallow", str(root), git(root, "rev-parse", commit))
-    git(directory, "checkout", "--quiet", "--force", "--detach", commit)
-    git(directory, "clean", "--quiet", "--force", "-d")
-    return directory, commit
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise UsageError(f"Another qualification or soak test uses {directory}. Wait until it ends.") from None
+        # A killed run can leave the lock of git behind.
+        (directory / ".git/index.lock").unlink(missing_ok=True)
+        git(directory, "init", "--quiet")
+        git(directory, "fetch", "--quiet", "--update-shallow", str(root), commit)
+        git(directory, "checkout", "--quiet", "--force", "--detach", commit)
+        git(directory, "clean", "--quiet", "--force", "-d")
+        yield directory
+    finally:
+        os.close(lock)
 
 
-def all_steps(directory: Path, cache: Path) -> list[Step]:
-    """Builds the tests, and returns the steps of a qualification."""
-    subprocess.run(["Lab/build.sh", "--build-tests"], cwd=directory, check=True, timeout=7200)
-    targets = steps.read_targets(directory, cache)
-    tests, tags = steps.list_tests(directory)
-    return steps.swift_steps(directory, targets, tests, tags, tests, is_all=True) + steps.command_steps(directory, targets)
+def named(candidates: list[Step], names: list[str]) -> list[Step]:
+    """Returns the steps whose names start with one of these texts."""
+    for name in names:
+        if not any(step.name.startswith(name) for step in candidates):
+            raise UsageError(f'This target has no step that starts with "{name}". `make qualify-report` lists the steps.')
+    return [step for step in candidates if step.name.startswith(tuple(names))]
 
 
-def manual(root: Path) -> str:
-    """Returns the text of the page with the current table of results."""
-    text, count = COVERAGE.subn(lambda _: ledger.coverage(ledger.Ledger(root / LEDGER).read()), (root / MANUAL).read_text())
-    if count != 1:
-        raise UsageError(f"{MANUAL} lacks the lines <!-- qualification --> and <!-- /qualification -->.")
-    return text
+class Run:
+    """One piece of a qualification or a soak test. The steps run in `checkout`, and their results go into the ledger of `root`."""
 
+    def __init__(self, root: Path, checkout: Path, cache: Path, logs: Path, minutes: float) -> None:
+        self.deadline = time.monotonic() + minutes * 60
+        self.root, self.checkout, self.cache, self.logs = root, checkout, cache, logs
+        self.commit, self.keys = git(checkout, "rev-parse", "--short=8", "HEAD"), tracked_keys(checkout)
+        self.ledger = ledger.Ledger(root / LEDGER)
+        # The products of a build exist only in this checkout, whatever the ledger says.
+        self.products = ledger.Ledger(checkout / ".build-products.json")
+        self.results: dict[str, Result] = {}
+        """The latest attempt of each step in this run."""
 
-def update_manual(root: Path) -> None:
-    steps.replace_file(root / MANUAL, manual(root))
+    def qualify(self, only: list[str]) -> bool:
+        """Runs the open steps of all stages, or of those that `only` names. Another name repeats the steps that start with it.
 
-
-def qualify(root: Path, cache: Path, logs: Path, revision: str, minutes: float, only: list[str]) -> bool:
-    """Runs the steps that have no result for this commit, or those that `only` names. Returns false if one of them does not pass."""
-    deadline = time.monotonic() + minutes * 60
-    directory, commit = export(root, revision)
-    everything, hashes, book = all_steps(directory, cache), Keys(directory), ledger.Ledger(root / LEDGER)
-    keys, results = {step.name: hashes.of(step) for step in everything}, book.read()
-    book.write({step.name: results.get(step.name, Result("not run")) for step in everything})
-    update_manual(root)
-
-    for name in only:
-        if not any(step.name.startswith(name) for step in everything):
-            raise UsageError(f'No step starts with "{name}". `make qualify-report` lists the steps.')
-    pending = []
-    for step in everything:
-        is_open = ledger.state(results.get(step.name), keys[step.name]) in ("stale", "inconclusive", "not run")
-        if step.name.startswith(tuple(only)) if only else is_open:
-            if step.requires and not os.environ.get(step.requires):
-                print(f"Skipping {step.name}, because {step.requires} is not set.")
+        Returns false if a step does not pass, or if the plan exceeds its budget.
+        """
+        if not (release := self.prepare()):
+            return self.finish(None)
+        earlier, limits = self.ledger.read(), budget.ReleaseBudget(self.checkout, release)
+        stages = {stage.name for stage in release.stages}.intersection(only)
+        pending = named(release.qualification, [name for name in only if name not in stages])
+        pending += [step for step in release.qualification if (step.stage in stages or not only) and self.is_open(step, earlier)]
+        names = {step.name for step in self.with_builds(self.runnable(pending), release)}
+        print(f"Qualifying {self.commit}: {len(names)} of {len(release.qualification)} steps are left. The logs are in {self.logs}.")
+        costs = self.costs(limits, earlier)
+        for stage in release.stages:
+            # The order of the builds is the declared one. Elsewhere, earlier failures come first.
+            part = [step for step in stage.steps if step.name in names]
+            if not any(step.resumable for step in part):
+                part = sorted(longest_first(part, costs), key=lambda step: not ledger.has_failed(earlier.get(step.name)))
+            if not (part := self.startable(part, release)):
+                continue
+            print(f"Stage: {stage.name}", flush=True)
+            if stage.name == plan.STANDARD:
+                budget.run_calibrated(part, costs, budget.read_costs(self.checkout), self.run)
             else:
-                pending.append(step)
+                self.run(part, costs, SETTLING_SECONDS)
+        has_passed = self.finish(release)
+        for problem in limits.excess():
+            print(problem)
+        return has_passed and not limits.excess()
 
-    # The products of a build exist only in this directory, whatever the ledger says.
-    built, needed = ledger.Ledger(directory / ".build/products.json"), {name for step in pending for name in step.needs}
-    pending += [
-        step for step in everything
-        if step.name in needed and step not in pending and ledger.state(built.read().get(step.name), keys[step.name]) != "proven"]
-    has_failed = {name for name, result in results.items() if result.verdict in ("failed", "flaky", "inconclusive")}
-    costs = {step.name: cost_of(step, results.get(step.name)) for step in pending}
-    # Earlier failures come first. Within the rest, steps that run alone come last, and long ones before short ones.
-    pending.sort(key=lambda step: (step.name not in has_failed, step.exclusive, -costs[step.name].seconds))
-    verdicts = {}
+    def soak(self, only: list[str]) -> bool:
+        """Runs each step at most once: fixed failures first, and then those that have not run for longest. Returns whether all pass."""
+        if not (release := self.prepare()):
+            return self.finish(None)
+        earlier, limits = self.ledger.read(), budget.ReleaseBudget(self.checkout, release)
+        # With the same inputs, a pass could only show that a failed step is flaky.
+        pending = named(release.soak, only) or [step for step in release.soak if self.state(step, earlier) not in ("failed", "flaky")]
+        pending.sort(key=lambda step: (not ledger.has_failed(earlier[step.name]), earlier[step.name].started, step.name in limits.rows))
+        print(f"Soak test of {self.commit}. The logs are in {self.logs}.", flush=True)
+        # With all its cases, a step can take longer on a slow host.
+        self.run(self.with_builds(self.runnable(pending), release), self.costs(limits, earlier), SETTLING_SECONDS, 3 * LIMIT_SECONDS)
+        return self.finish(release)
 
-    def record(step: Step, result: Result) -> None:
-        result.commit, verdicts[step.name] = commit, result.verdict
-        book.add(step.name, result)
+    def prepare(self) -> Plan | None:
+        """Builds the tests, and enters each step into the ledger. Returns None if the build fails or needs more time."""
+        builds = {step.name: step for step in steps.command_steps(self.checkout, steps.read_targets(self.checkout, self.cache))}
+        # A build of other sources overwrites the products, even if it is killed.
+        products = self.products.read().items()
+        self.products.write({name: result for name, result in products if name in builds and result.key == self.keys.of(builds[name])})
+        build = builds[plan.TEST_BUILD]
+        build.stage = next(name for name, table in plan.read(self.checkout)["stages"].items() if build.name in table.get("steps", {}))
+        if not self.is_built(build) or self.is_open(build, self.ledger.read()):
+            print(f"Building the tests of {self.commit}. The logs are in {self.logs}.", flush=True)
+            self.run([build], {build.name: Cost(0, 0)})
+        if not self.is_built(build):
+            return None
+        release, results = plan.load(self.checkout, self.cache), self.ledger.read()
+        self.ledger.write({step.name: replace(results.get(step.name, Result("not run")), stage=step.stage) for step in release.all_steps})
+        report.update_manual(self.root)
+        return release
+
+    def state(self, step: Step, results: dict[str, Result]) -> str:
+        return report.state(step, results, self.keys)
+
+    def is_open(self, step: Step, results: dict[str, Result]) -> bool:
+        """Whether a step has to run. A failed build always does, because a download can fail."""
+        return self.state(step, results) not in (("proven",) if step.resumable else ("proven", "failed", "flaky"))
+
+    def is_built(self, build: Step) -> bool:
+        return self.state(build, self.products.read()) == "proven"
+
+    def runnable(self, pending: list[Step]) -> list[Step]:
+        """Drops the steps that lack their variable."""
+        missing = [step for step in pending if step.requires and not os.environ.get(step.requires)]
+        for step in missing:
+            print(f"Skipping {step.name}, because {step.requires} is not set.")
+        return [step for step in pending if step not in missing]
+
+    def with_builds(self, pending: list[Step], release: Plan) -> list[Step]:
+        """Inserts each missing build before the first step that needs it."""
+        missing = {step.name: step for step in release.qualification if step.resumable and not self.is_built(step)}
+        return [each for step in pending for each in [*(missing.pop(name) for name in step.needs if name in missing), step]]
+
+    def startable(self, part: list[Step], release: Plan) -> list[Step]:
+        """Drops the steps that need a build of an earlier stage, if that build is incomplete."""
+        missing = {step.name for step in release.qualification if step.resumable and step not in part and not self.is_built(step)}
+        return [step for step in part if not missing.intersection(step.needs)]
+
+    def costs(self, limits: budget.ReleaseBudget, earlier: dict[str, Result]) -> dict[str, Cost]:
+        """Prefers the cost of the latest pass, which is more likely to come from this host."""
+        return limits.costs() | {name: Cost(result.seconds, result.cpu) for name, result in earlier.items() if result.verdict == "passed"}
+
+    def run(self, part: list[Step], costs: dict[str, Cost], settling_seconds: float = 0, limit: int = LIMIT_SECONDS) -> dict[str, Result]:
+        """Runs steps until the deadline, and returns their results."""
+        keys = {step.name: self.keys.of(step) for step in part}
+        run_steps(part, costs, keys, self.checkout, self.logs, self.record, self.deadline, limit, settling_seconds)
+        return {name: result for name, result in self.results.items() if name in keys}
+
+    def record(self, step: Step, result: Result) -> None:
+        result = replace(result, commit=self.commit, stage=step.stage, scope_key=self.keys.of_scope(step), messages=[])
+        last = (self.products if step.resumable else self.ledger).read().get(step.name)
+        if last and last.verdict == "unfinished":
+            result.seconds, result.cpu = round(last.seconds + result.seconds, 1), round(last.cpu + result.cpu, 1)
+        result.started = round(time.time() - result.seconds)
+        self.results[step.name] = result
         if step.resumable:
-            built.write({**built.read(), step.name: result})
-        update_manual(root)
+            self.products.write(self.products.read() | {step.name: result})
+            if result.verdict != "unfinished":
+                self.ledger.write(self.ledger.read() | {step.name: result})
+        # An open step of the soak test does not block a release, so only a pass may replace its failure.
+        elif not (step.stage == plan.SOAK and ledger.has_failed(last) and result.verdict in ("skipped", "inconclusive")):
+            self.ledger.add(step.name, result)
+        report.update_manual(self.root)
 
-    print(f"Qualifying {commit}: {len(pending)} of {len(everything)} steps are left. The logs are in {logs}.", flush=True)
-    run_steps(pending, costs, keys, directory, logs, record, deadline, settling_seconds=SETTLING_SECONDS)
-    print(summary(keys, book.read()) + f" Commit {LEDGER} and {MANUAL}.")
-    return all(verdict in ("passed", "skipped") for verdict in verdicts.values())
-
-
-def summary(keys: dict[str, str], results: dict[str, Result]) -> str:
-    counts = Counter(ledger.state(results.get(name), key) for name, key in keys.items())
-    return f"{len(keys)} steps: " + ", ".join(f"{counts[name]} {name}" for name in ledger.STATES) + "."
-
-
-def report(root: Path, cache: Path) -> bool:
-    """Prints the state of each step for the files of this checkout. Returns whether all are proven."""
-    everything, hashes, results = all_steps(root, cache), Keys(root), ledger.Ledger(root / LEDGER).read()
-    keys = {step.name: hashes.of(step) for step in everything}
-    # The commits of a ledger can be missing from a shallow clone.
-    commits = {result.commit for result in results.values() if result.commit and git(root, "rev-parse", "--revs-only", result.commit)}
-    changes = {commit: git(root, "diff", "--name-only", commit).splitlines() for commit in commits}
-    for step in sorted(everything, key=lambda step: step.name):
-        result = results.get(step.name, Result("not run"))
-        state, detail = ledger.state(result, keys[step.name]), ""
-        if state == "stale":
-            changed = [path for path in changes.get(result.commit, []) if contains(step.inputs, path) and path != LEDGER]
-            cause = changed[0] + (f" and {len(changed) - 1} more" if changed[1:] else "") if changed else "tools or variables"
-            detail = f"{result.verdict} at {result.commit}; changed: {cause}"
-        elif result.commit:
-            detail = f"at {result.commit}, {result.seconds:.0f} s" + (f", {result.skipped} tests skipped" if result.skipped else "")
-        print(f"{state:13} {step.name}  {detail}".rstrip())
-    print(summary(keys, results))
-    update_manual(root)
-    return all(ledger.state(results.get(name), key) == "proven" for name, key in keys.items())
+    def finish(self, release: Plan | None) -> bool:
+        """Prints the summary. Returns whether no step of this run has failed."""
+        if release:
+            print(report.summary(release, self.ledger.read(), self.keys, budget.ReleaseBudget(self.checkout, release)), end="")
+        else:
+            print("The build of the tests is incomplete. The next run continues it.")
+        problems = {name: result for name, result in self.results.items() if result.verdict in ("failed", "inconclusive")}
+        for name, result in problems.items():
+            print(f"{name}: {result.verdict}")
+        print(f"Commit {LEDGER} and {MANUAL}.")
+        return not problems

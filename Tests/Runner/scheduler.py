@@ -22,6 +22,8 @@ LAB_LIMIT, LOAD_LIMIT = 0.8, 1.15
 PRESSURE_LIMIT = 0.7
 # How long a qualification observes a busy host before it adds a step. A lab needs that long to reach its load.
 SETTLING_SECONDS = 20
+# The share of the CPUs that overlapping steps use at best, as measured with `make test`.
+UTILIZATION = 0.87
 
 
 @dataclass(frozen=True)
@@ -61,7 +63,10 @@ def fit(steps: list[Step], costs: dict[str, Cost], cpus: float) -> bool:
 
 
 def next_step(waiting: list[Step], running: list[Step], costs: dict[str, Cost], cpus: float, seconds_left: float) -> Step | None:
-    """Returns the first step that can start now. An idle host takes any step that can finish in time."""
+    """Returns the first step that can start now. An idle host takes any step that can finish in time.
+
+    No step overtakes an exclusive one, which would otherwise wait for all others.
+    """
     unfinished = {step.name for step in waiting + running}
     for step in waiting:
         cost = costs[step.name]
@@ -69,7 +74,32 @@ def next_step(waiting: list[Step], running: list[Step], costs: dict[str, Cost], 
             continue
         if not running or fit([step, *running], costs, cpus):
             return step
+        if step.exclusive:
+            break
     return None
+
+
+def longest_first(steps: list[Step], costs: dict[str, Cost]) -> list[Step]:
+    """Sorts steps so that they overlap well. Those that run alone come last."""
+    return sorted(steps, key=lambda step: (step.exclusive, -costs[step.name].seconds))
+
+
+def duration(steps: list[Step], costs: dict[str, Cost], cpus: float) -> float:
+    """Returns the seconds that the steps need together if each has its recorded cost."""
+    waiting, now = longest_first(steps, costs), 0.0
+    running: list[Step] = []
+    ends: dict[str, float] = {}
+    while waiting or running:
+        if step := next_step(waiting, running, costs, cpus, float("inf")):
+            waiting.remove(step)
+            running.append(step)
+            ends[step.name] = now + costs[step.name].seconds
+        else:
+            step = min(running, key=lambda step: ends[step.name])
+            running.remove(step)
+            now = ends[step.name]
+    alone = sum(costs[step.name].seconds for step in steps if step.exclusive)
+    return max(now, alone + sum(costs[step.name].cpu for step in steps if not step.exclusive) / (cpus * UTILIZATION))
 
 
 class PressureGate:
@@ -108,7 +138,10 @@ def run_steps(
     steps: list[Step], costs: dict[str, Cost], keys: dict[str, str], root: Path, logs: Path, record: Callable[[Step, Result], None],
     deadline: float = float("inf"), step_limit: int = LIMIT_SECONDS, settling_seconds: float = 0,
 ) -> None:
-    """Runs the steps in this order of priority, and records each attempt. A step that the monotonic `deadline` interrupts has none."""
+    """Runs the steps in this order of priority, and records each attempt. The monotonic `deadline` interrupts the running steps.
+
+    Only a build has a record of an interrupted attempt, because only a build continues it.
+    """
     waiting, detector, repeated, total = list(steps), host.StallDetector(), set(), len(steps)
     running: list[Step] = []
     finished: queue.Queue[tuple[Step, Path, int, Result | Exception]] = queue.Queue()
@@ -157,6 +190,7 @@ def run_steps(
         if result.verdict != "unfinished":
             for message in result.messages[:60] + ([f"Log: {log}"] if result.failed else []):
                 print(f"  {message}", flush=True)
+        if result.verdict != "unfinished" or step.resumable:
             record(step, result)
 
 

@@ -26,7 +26,7 @@ class Step:
     name: str
     command: list[str]
     inputs: list[str]
-    sets: list[str]
+    sets: list[str] = field(default_factory=list)
     tests: list[str] = field(default_factory=list)
     """The IDs of the Swift tests that the process must run. Empty for other commands."""
     has_lab: bool = False
@@ -36,6 +36,12 @@ class Step:
     resumable: bool = False
     requires: str | None = None
     cleanup: str | None = None
+    stage: str = ""
+    """The stage of the qualification, or `soak`. Empty in `make test`."""
+    scope: list[str] | None = None
+    """The paths whose change repeats the step in a qualification after it has passed. None stands for all its inputs."""
+    programs: str | None = None
+    """The directory of the programs that its labs start, relative to the checkout. None stands for the debug build."""
 
 
 @dataclass
@@ -97,6 +103,8 @@ def command_steps(root: Path, targets: dict[str, Target]) -> list[Step]:
 
 def list_tests(root: Path) -> tuple[list[str], dict[str, list[str]]]:
     """Returns the IDs of the tests in the bundle, such as `Target.Suite/test()`, and the tags of each suite."""
+    if not (root / BUNDLE[0]).exists():
+        raise UsageError(f"{root / BUNDLE[0]} does not exist. Run: make build-tests")
     with tempfile.NamedTemporaryFile("r") as stream:
         options = ["--list-tests", "--event-stream-version", "0", "--event-stream-output-path", stream.name]
         subprocess.run(BUNDLE + options, cwd=root, stdout=subprocess.DEVNULL, check=True, timeout=300)

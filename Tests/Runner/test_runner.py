@@ -19,7 +19,7 @@ import scheduler
 import steps
 from execution import Result, execute, judge
 from host import StallDetector
-from keys import LEDGER, Keys
+from keys import Keys
 from scheduler import Cost, next_step
 from steps import Step, Target
 
@@ -88,6 +88,20 @@ class ScheduleTests(unittest.TestCase):
     def test_no_step_starts_that_cannot_finish(self) -> None:
         long, short = shell("long"), shell("short")
         self.assertIs(next_step([long, short], [], {"long": Cost(600, 1), "short": Cost(10, 1)}, 2, 100), short)
+
+    def test_no_step_overtakes_an_exclusive_one(self) -> None:
+        running, alone, later = shell("running"), shell("alone", exclusive=True), shell("later")
+        costs = {step.name: Cost(10, 1) for step in (running, alone, later)}
+        self.assertIsNone(next_step([alone, later], [running], costs, 2, 1000))
+        self.assertIs(next_step([later, alone], [running], costs, 2, 1000), later)
+
+    def test_the_planned_duration_follows_the_overlap(self) -> None:
+        labs, alone = [shell(name, has_lab=True) for name in "abcd"], shell("alone", exclusive=True)
+        for cpu, seconds in [(10, 100), (80, 200), (100, 400)]:
+            costs = {step.name: Cost(100, cpu) for step in labs} | {"alone": Cost(50, 1)}
+            self.assertEqual(scheduler.duration([alone, *labs], costs, 2), seconds + 50, cpu)
+        # The scheduler admits more load than the CPUs have.
+        self.assertGreater(scheduler.duration([shell("a"), shell("b")], {"a": Cost(100, 110), "b": Cost(100, 110)}, 2), 110)
 
     def test_two_cpus_take_two_steps_of_unknown_cost(self) -> None:
         unknown = [shell(name) for name in "abc"]
@@ -235,10 +249,6 @@ class DirectoryTests(unittest.TestCase):
             book.add("a", Result(verdict, key=key))
             self.assertEqual(ledger.state(book.read()["a"], key), expected, (verdict, key))
         self.assertEqual(ledger.state(book.read()["a"], "3"), "stale")
-
-    def test_the_manual_has_a_row_for_each_step(self) -> None:
-        names = ledger.Ledger(Path(__file__).parents[2] / LEDGER).read()
-        self.assertEqual({name.split("/")[0] for name in names}, set(ledger.GROUPS))
 
     def test_each_test_belongs_to_one_step(self) -> None:
         targets = {
