@@ -2,7 +2,7 @@
 # previous-release.sh DIRECTORY - updates two paired sites, node by node, from the programs of the previous release in DIRECTORY.
 #
 # Each mix of releases must migrate and replicate, and the guest must keep its TCP connection throughout. The new programs are those in
-# $APUS_PROGRAMS, or in .build/debug. Takes about three minutes; needs root.
+# $APUS_PROGRAMS, or in .build/debug. Takes about two minutes; needs root.
 set -euo pipefail
 die() { echo "Lab/previous-release.sh: $*" >&2; exit 1; }
 [ $# = 1 ] || die "name the directory with the programs of the previous release"

@@ -47,7 +47,7 @@ extension MigrationStorm {
 
         static let all = Moment.allCases.flatMap { moment in Fault.allCases.map { Case(moment: moment, fault: $0) } }
 
-        /// The cases of `make test`, which have every moment, fault and end. `make test-all` runs all cases.
+        /// The cases of `make test`, which have every moment, fault and end. `make test ALL=1` runs all cases.
         static let tested = all.filter { runsAll || standard[$0.moment]?.contains($0.fault) == true }
         private static let runsAll = ProcessInfo.processInfo.environment["ALL"]?.isEmpty == false
         private static let standard: [Moment: [Fault]] = [
