@@ -33,7 +33,7 @@ struct FramesCommand: ParsableCommand {
         var probe = FrameProbe(machine: machineAddress ?? [], source: socket.address, vlan: vlan)
         var turn = 0
         let end = schedule.run(
-            pending: { probe.pending }, isComplete: { probe.isComplete },
+            pending: { probe.pending }, unanswered: { probe.unanswered },
             send: { now in
                 if !socket.send(probe.question(FrameKind.allCases[turn % FrameKind.allCases.count], at: now)) { probe.sendErrors += 1 }
                 turn += 1
@@ -69,7 +69,7 @@ private struct FrameProbe {
         self.vlan = vlan
     }
 
-    var isComplete: Bool { tallies.allSatisfy { $0.answered == $0.sent } }
+    var unanswered: Int { tallies.reduce(0) { $0 + $1.unanswered } }
     var pending: Int { tallies.reduce(0) { $0 + $1.pending } }
 
     /// The payload is that of the guest's `frames` program; the kind of the question hides in the counter's top byte.

@@ -24,9 +24,9 @@ struct RequestSchedule: ParsableArguments {
     ///
     /// - Parameters:
     ///   - pending: See ``Tally/pending``.
-    ///   - isComplete: Whether every request has a response.
+    ///   - unanswered: The number of requests without a response.
     ///   - receive: Reads the responses that arrive within a time.
-    func run(pending: () -> Int, isComplete: () -> Bool, send: (_ now: UInt64) -> Void, receive: (_ timeout: UInt64) -> Void) -> UInt64 {
+    func run(pending: () -> Int, unanswered: () -> Int, send: (_ now: UInt64) -> Void, receive: (_ timeout: UInt64) -> Void) -> UInt64 {
         let deadline = Deadline(seconds: seconds)
         var due = Clock.monotonic()
         var lastRequest = due
@@ -43,11 +43,12 @@ struct RequestSchedule: ParsableArguments {
         }
         let end = Clock.monotonic()
         // A slow guest can need longer for its queue than any fixed time. The wait ends, because each extension needs a shorter queue.
+        // Responses to old requests count too, because new frames overtake those that a migration forwards.
         var lastProgress = end
-        while !isComplete(), Clock.monotonic() < lastProgress + UInt64(lingerMs * 1e6) {
-            let before = pending()
+        while unanswered() > 0, Clock.monotonic() < lastProgress + UInt64(lingerMs * 1e6) {
+            let before = unanswered()
             receive(10_000_000)
-            if pending() < before { lastProgress = Clock.monotonic() }
+            if unanswered() < before { lastProgress = Clock.monotonic() }
         }
         return end
     }

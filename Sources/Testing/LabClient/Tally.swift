@@ -9,7 +9,8 @@ struct Tally {
     private(set) var roundTripMaxNanoseconds: UInt64 = 0
 
     var sent: Int { answers.count }
-    /// The requests after the last one that was answered. An earlier request without a response is lost, and no longer in a queue.
+    var unanswered: Int { sent - answered }
+    /// The requests after the last one that was answered. An earlier request without a response is lost, or a newer one has overtaken it.
     var pending: Int { sent - 1 - (highest ?? -1) }
 
     /// - Returns: The number of the next question.
@@ -36,7 +37,7 @@ struct Tally {
 
     func summary(_ gaps: GapSummary) -> TallySummary {
         TallySummary(
-            sent: sent, answered: answered, lost: sent - answered, lostAtEnd: pending, late: late,
+            sent: sent, answered: answered, lost: unanswered, lostAtEnd: pending, late: late,
             duplicated: duplicated, reordered: reordered,
             roundTripMaxMs: (Double(roundTripMaxNanoseconds) / 1e4).rounded() / 100, gapMaxMs: gaps.gapMaxMs, gap2Ms: gaps.gap2Ms,
             gapMedianMs: gaps.gapMedianMs)

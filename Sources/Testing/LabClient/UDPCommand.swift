@@ -27,7 +27,7 @@ struct UDPCommand: ParsableCommand {
 
         gaps.start(at: Clock.monotonic())
         let end = schedule.run(
-            pending: { tally.pending }, isComplete: { tally.answered >= tally.sent },
+            pending: { tally.pending }, unanswered: { tally.unanswered },
             send: { now in
                 Probe.write(run, 0, to: &datagram, at: 0)
                 Probe.write(tally.ask(), now, to: &datagram, at: 8)
