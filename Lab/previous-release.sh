@@ -11,7 +11,12 @@ old=$(realpath "$1") new=$(realpath "${APUS_PROGRAMS:-$lab/../.build/debug}")
 unset APUS_PROGRAMS
 work=$(mktemp -d /tmp/apus-previous.XXXXXX)
 chmod 755 "$work"
-trap 'for site in $prefix-dr $prefix; do timeout 60 "$old/apus" lab down --prefix $site >/dev/null; done; rm -rf "$work"' EXIT
+finish() {
+  local site
+  for site in $prefix-dr $prefix; do timeout 60 "$old/apus" lab down --prefix "$site" >/dev/null; done
+  rm -rf "$work"
+}
+trap finish EXIT
 
 # on PROGRAMS LAB/NODE ARGUMENT... - runs the apus of one release against a node.
 on() { APUS_SOCKET=/run/apus-lab/$2/run/apusd.sock timeout 240 "$1/apus" "${@:3}"; }
