@@ -391,8 +391,8 @@ let package = Package(
         program(
             "Sources/Testing/Bench",
             [
-                "ClusterAPI", "ClusterModel", "ClusterRules", "Executors", "Lab", "NodeClient", "NodeIdentity", "Processes", "QEMU", "QMP",
-                "Simulation", "Validation", argumentParser, logging,
+                "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "Executors", "Lab", "NodeClient", "NodeIdentity", "Processes",
+                "QEMU", "QMP", "Simulation", "Validation", argumentParser, logging,
             ]),
 
         // Pure, or with parts that need no lab.
@@ -517,7 +517,7 @@ let package = Package(
         // The fixtures of the following targets. It is a test target, because release builds cannot import Testing.
         tests("ClusterTesting", ["ClusterAPI", "ClusterModel", "Lab", "LabTesting", "NodeClient"]),
         tests("QuorumLabTests", ["ClusterStore", "ClusterTesting", "Membership"]),
-        tests("FailoverLabTests", ["ClusterTesting"]),
+        tests("FailoverLabTests", ["ClusterTesting", "DataPath"]),
         tests("VMLabTests", ["ClusterTesting"]),
         tests("StorageLabTests", ["ClusterTesting"]),
         tests("BackupLabTests", ["ClusterTesting", crypto]),

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import DataPath
 import Foundation
 import Lab
 import NodeClient
@@ -112,7 +113,8 @@ struct FailoverTests {
         let node = try other.stage.node(ClusterStage.n1)
         // As the node service lets the machine's QEMU in.
         let file = node.runtimeFolder + "/diskd/exports/\(other.id.uuidString.lowercased()).json"
-        try JSONEncoder().encode(try await other.client(ClusterStage.n1).machine(other.name).machine.extents).write(to: URL(filePath: file))
+        let extents = try await other.client(ClusterStage.n1).machine(other.name).machine.extents
+        try JSONEncoder().encode(extents.mapValues { DataPathExport([$0]) }).write(to: URL(filePath: file))
         let uri = "nbd+unix:///\(other.id.uuidString.lowercased())/root?socket=/run/apus/diskd/nbd.sock"
         let facts = try await node.exec(["nbdinfo", uri])
         #expect(facts.output.contains("export-size: 67108864") && facts.output.contains("can_fua: true"), "\(facts)")

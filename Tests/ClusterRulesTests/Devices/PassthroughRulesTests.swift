@@ -272,6 +272,7 @@ struct PassthroughRulesTests {
 
     @Test("A drain that restarts a VM with devices records no migration")
     mutating func restartEvent() throws {
+        cluster.state.level = ClusterState.safeDefaultsLevel
         cluster.state.nodes[one]?.service = .draining
         for name in [first, plain] {
             cluster.state.machines[name]?.desired = .running

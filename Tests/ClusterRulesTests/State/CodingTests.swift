@@ -98,9 +98,10 @@ struct CodingTests {
             command: .changeVotes(
                 table: VoteTable(version: 3, nodes: [StateFixture.id(10): 1, StateFixture.id(2): 0], witness: 1), reason: "r"))
         let text = #"{"changeVotes":{"reason":"r","table":{"nodes":{"10":1,"2":0},"version":3,"witness":1,"witnessID":0}}}"#
-        let bytes: [UInt8] = [1, 0, 0, 0x01, 0x8b, 0xcf, 0xe5, 0x68, 0x7b, 0, 13] + Array("root on node1".utf8) + Array(text.utf8)
-        #expect(try ClusterCoding.bytes(of: proposal) == bytes)
-        #expect(try ClusterCoding.proposal(from: bytes) == proposal)
+        let bytes: [UInt8] = [0, 0, 0x01, 0x8b, 0xcf, 0xe5, 0x68, 0x7b, 0, 13] + Array("root on node1".utf8) + Array(text.utf8)
+        #expect(try ClusterCoding.bytes(of: proposal) == [25] + bytes)
+        // Releases up to 0.5.0 wrote format 1 for this command.
+        for format: UInt8 in [1, 25] { #expect(try ClusterCoding.proposal(from: [format] + bytes) == proposal) }
     }
 
     @Test("A private key does not show when the state is printed, interpolated or dumped")

@@ -168,7 +168,7 @@ struct KeptProtectionTests {
         #expect(ProtectionSettings(of: id, in: state) == (isPurged ? nil : former))
         let warnings = try restore(as: VMName(unchecked: name), number: number, former)
         #expect(ProtectionSettings(of: StateFixture.uuid(number), in: state) == former)
-        #expect(warnings.count == 1 && warnings[0].contains(isPurged ? "overwrites the replica" : "apus replica remove web"))
+        #expect(warnings.count == 1 && warnings[0].contains("apus replica remove web"))
     }
 
     @Test("A VM with the UUID of a purged one awaits its first copy until the other site accepts it")

@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import DataPath
 import Foundation
 import Lab
 import NodeClient
@@ -21,7 +22,7 @@ extension Bench {
     ///
     /// - Returns: The URL of the disk for `qemu-img`.
     func export(_ machine: VirtualMachine, on node: LabNode) throws -> String {
-        try JSONEncoder().encode(machine.extents).write(to: exportFile(of: machine, on: node))
+        try JSONEncoder().encode(machine.extents.mapValues { DataPathExport([$0]) }).write(to: exportFile(of: machine, on: node))
         return "nbd+unix:///\(machine.definition.id.uuidString.lowercased())/root?socket=/run/apus/diskd/nbd.sock"
     }
 
