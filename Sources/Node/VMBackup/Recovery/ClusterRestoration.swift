@@ -48,6 +48,7 @@ package struct ClusterRestoration: Sendable {
         let sites = try await restoreSites()
         for disk in plan.disks { try await order(.addDisk(disk: disk)) { $0.disks[disk.id] != nil } }
         plan = try await verifyingKeys(in: plan)
+        try await restoreObjects()
         if !plan.isEmpty { try await carryOut(plan, report) }
         if isFirst { try await restoreSettings() }
         try await restoreDependencies()
@@ -106,7 +107,6 @@ package struct ClusterRestoration: Sendable {
         for (name, image) in plan.images.sorted(by: { $0.key < $1.key }) {
             try await order(.setImage(name: name, image: image)) { $0.images?[name] == image }
         }
-        try await restoreObjects()
         let state = try await state()
         guard let own = environment.registry.nodeID else { return }
         // Before those that are there now: they may have the same names.
