@@ -5,27 +5,18 @@ import Testing
 @Suite("Which frames the guest has missed")
 struct SelectionTests {
     @Test(
-        "By count, and by time only for the last two taken",
+        "By count, with the last two frames that were taken, at any age",
         arguments: [
             // Long before the stop, and yet in the tap: QEMU was kept waiting.
             (UInt64(11), Int64(900_000), true), (12, 999_999, true),
             // Taken, even a moment before the stop: the guest has it.
             (8, 999_999, false), (5, 100, false),
             // The last one taken may be the one that QEMU took after the stop, the one before it that which was put aside at the stop.
-            (10, 900_000, true), (10, 899_999, false), (10, 1_000_000, true),
-            (9, 998_340, true), (9, 900_000, true), (9, 899_999, false),
+            (10, 899_999, true), (10, 1_000_000, true), (9, 998_340, true), (9, 100, true),
         ])
     func byCount(ordinal: UInt64, microseconds: Int64, expected: Bool) {
         let selection = Selection(cut: 1_000_000, lastTaken: 10, oldestLeft: 999_999)
         #expect(selection.wants(ordinal: ordinal, microseconds: microseconds) == expected)
-    }
-
-    @Test(
-        "Frames that waited in the tap before the stop show that QEMU had stopped reading: two were put aside, however old",
-        arguments: [(UInt64(10), true), (9, true), (8, false)])
-    func backlog(ordinal: UInt64, expected: Bool) {
-        let selection = Selection(cut: 1_000_000, lastTaken: 10, oldestLeft: 800_000)
-        #expect(selection.wants(ordinal: ordinal, microseconds: 100) == expected)
     }
 
     @Test("By time when there is no count", arguments: [(Int64(1_000_000), true), (980_000, true), (979_999, false)])

@@ -64,9 +64,9 @@ struct TapTests {
             let cut: Int64
             switch reader {
             case .isQuick, .isKeptWaiting:
-                usleep(UInt32(Selection.doubt) + 20_000)
+                usleep(120_000)
                 cut = currentMicroseconds()
-                expected = reader == .isQuick ? [] : Array(10..<20)
+                expected = reader == .isQuick ? [18, 19] : Array(10..<20)
             case .takesTwoMore:
                 try wire.send(frame(to: guest, number: 20))
                 for _ in 0..<8 { _ = tap.take() }
@@ -81,6 +81,28 @@ struct TapTests {
             usleep(20_000)
             let later = recorder.frames(from: cut, after: answer.lastSequence)
             #expect(later.frames.compactMap { number(of: $0.bytes) } == [99])
+            #expect(try recorder.overlookedFrames(openIn: getpid()).isEmpty)
+        }
+    }
+
+    @Test("No frame is lost if the tap is never empty during the recording", arguments: [UInt32(3), 8, 14])
+    func neverEmpty(taken: UInt32) async throws {
+        try await TapLab.with { lab in
+            let tap = try lab.tap("source")
+            let wire = try lab.outside()
+            for number in UInt32(0)..<8 { try wire.send(frame(to: guest, number: number)) }
+            let recorder = try await lab.recorder()
+            for number in UInt32(8)..<20 { try wire.send(frame(to: guest, number: number)) }
+            for number in 0..<taken { #expect(tap.take().flatMap { SwitchoverFramesTests.number(of: $0) } == number) }
+            usleep(120_000)
+            let cut = currentMicroseconds()
+            let first = recorder.frames(from: cut, after: 0)
+            try wire.send(frame(to: guest, number: 20))
+            let later = recorder.frames(from: cut, after: first.lastSequence)
+            let frames = try (first.frames + later.frames).map(\.bytes) + recorder.overlookedFrames(openIn: getpid())
+            // The last two frames that were taken are repeated if the recorder has them.
+            #expect(frames.compactMap { number(of: $0) }.sorted() == Array((taken > 8 ? taken - 2 : taken)...20))
+            #expect(frames.allSatisfy { $0 == plainHeader + frame(to: guest, number: number(of: $0) ?? 0) })
         }
     }
 

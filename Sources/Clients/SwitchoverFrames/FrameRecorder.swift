@@ -24,6 +24,9 @@ public struct RecordedFrames: Hashable, Sendable {
 /// - Which frames the guest has seen already is decided by counting, see ``Selection``. A multiqueue tap needs
 ///   ``TapSteering/firstQueue`` for that.
 public final class FrameRecorder: Sendable {
+    /// A guest that has left more frames from before the recording in its tap does not read the adapter, and gets none of them.
+    private static let earlierFrameLimit = 1_024
+
     private let capture: PacketCapture<Sink>
 
     /// - Parameters:
@@ -48,9 +51,26 @@ public final class FrameRecorder: Sendable {
     ///   - sequence: 0 at first, then what the last answer said; so each frame is given out once.
     public func frames(from cut: Int64, after sequence: UInt64) -> RecordedFrames {
         capture.withSink { (sink, socket) in
-            sink.frames(from: cut, after: sequence, taken: socket.readCounters()?.taken)
+            sink.frames(from: cut, after: sequence, counters: socket.readCounters())
         } ended: { sink in
-            sink.frames(from: cut, after: sequence, taken: nil)
+            sink.frames(from: cut, after: sequence, counters: nil)
+        }
+    }
+
+    /// Returns the frames that the guest has missed, but that ``frames(from:after:)`` has left out.
+    ///
+    /// That method assumes that the tap was empty at some time during the recording, which a busy host or guest can prevent. This one
+    /// reads the tap to its end, and so finds its exact length at the stop. Call it once, when the guest runs elsewhere.
+    ///
+    /// - Parameter processID: The stopped QEMU, which still has the tap open.
+    /// - Throws: ``FrameError/cannotOpen(interface:reason:)``.
+    public func overlookedFrames(openIn processID: Int32) throws(FrameError) -> [[UInt8]] {
+        let reader = try TapReader(interface: capture.interface, openIn: processID)
+        return try capture.withSink { (sink, socket) throws(FrameError) in
+            let oldest = try reader.readAll(keeping: Self.earlierFrameLimit)
+            return socket.readCounters().map { sink.overlookedFrames(oldestInTap: oldest, counters: $0) } ?? []
+        } ended: { _ throws(FrameError) in
+            []
         }
     }
 
@@ -85,7 +105,15 @@ public final class FrameRecorder: Sendable {
         var lastAnnouncement = Int64.min
         /// Decided once for each stop: while the guest is paused the count of frames taken stands still.
         var selection: Selection?
+        /// The number of frames handed to the tap, and its ``level(_:)``, when the selection was made.
+        var atSelection: (handed: Int64, level: Int64)?
         var losses: [(microseconds: Int64, frames: Int)] = []
+        var missedTotal: Int64 = 0
+
+        /// Returns the number of frames in the tap, plus a constant.
+        func level(_ counters: cpacket_counters) -> Int64 {
+            Int64(bitPattern: queue.handed &- counters.taken &- counters.dropped) &+ missedTotal
+        }
 
         mutating func accept(_ frame: cpacket_frame, _ bytes: UnsafeRawBufferPointer) {
             let microseconds = frame.nanoseconds / 1_000
@@ -103,6 +131,7 @@ public final class FrameRecorder: Sendable {
 
         mutating func missed(_ frames: Int) {
             queue.missed()
+            missedTotal += Int64(frames)
             losses.append((currentMicroseconds(), frames))
             if losses.count > 64 { losses.removeFirst() }
         }
@@ -111,20 +140,32 @@ public final class FrameRecorder: Sendable {
             queue.observe(before: before.taken, after: after.taken, dropped: after.dropped, at: currentMicroseconds())
         }
 
-        mutating func frames(from cut: Int64, after sequence: UInt64, taken: UInt64?) -> RecordedFrames {
+        mutating func frames(from cut: Int64, after sequence: UInt64, counters: cpacket_counters?) -> RecordedFrames {
             let selection: Selection
             if let known = self.selection, known.cut == cut {
                 selection = known
             } else {
+                let taken = counters?.taken
                 let lastTaken = taken.flatMap { queue.lastTaken(taken: $0, learnedBy: cut - Selection.margin) }
                 let bound = lastTaken ?? taken.flatMap { queue.lastTakenAtMost(taken: $0) }
                 selection = Selection(cut: cut, lastTaken: lastTaken, oldestLeft: bound.flatMap { store.oldest(after: $0) })
                 self.selection = selection
+                atSelection = counters.map { (Int64(queue.handed), level($0)) }
             }
             let (kept, evicted) = store.frames(after: sequence, where: selection)
             let uncounted = losses.reduce(0) { $1.microseconds >= cut ? $0 + $1.frames : $0 }
             losses = []
             return RecordedFrames(frames: kept, lastSequence: store.lastSequence, missed: evicted + uncounted)
+        }
+
+        /// - Parameter counters: Those of the empty tap.
+        func overlookedFrames(oldestInTap: [[UInt8]], counters: cpacket_counters) -> [[UInt8]] {
+            guard let selection, let atSelection else { return [] }
+            // It is negative if frames from before the recording were still unread.
+            let lastTaken = atSelection.handed - (atSelection.level &- level(counters))
+            let earlier = -lastTaken <= oldestInTap.count ? oldestInTap.prefix(max(Int(-lastTaken), 0)) : []
+            let recorded = store.frames(omittedBy: selection, after: lastTaken - Int64(Selection.doubtful))
+            return earlier.filter { EthernetFrame.concerns(guest, $0) } + recorded.map(\.bytes)
         }
     }
 }

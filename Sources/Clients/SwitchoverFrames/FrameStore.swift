@@ -62,6 +62,11 @@ struct FrameStore: Sendable {
         return (kept, missed)
     }
 
+    /// Returns the frames that `selection` has left out, although they follow the frame with this ordinal.
+    func frames(omittedBy selection: Selection, after ordinal: Int64) -> [RecordedFrame] {
+        frames[head...].filter { $0.ordinal > ordinal && !selection.wants(ordinal: $0.ordinal, microseconds: $0.microseconds) }
+    }
+
     /// When the first frame behind `ordinal` that is kept was handed to the tap.
     func oldest(after ordinal: UInt64) -> Int64? { frames[head...].first { $0.ordinal > ordinal }?.microseconds }
 

@@ -9,8 +9,8 @@
 /// - When the vCPUs have halted, what was put aside is thrown away **and reading begins again**: one more frame is taken and put aside,
 ///   and stays behind on the source.
 ///
-/// Whether the guest has seen these two cannot be told. They are handed over again unless they are so old that the guest must have had
-/// them: to repeat a frame is harmless, to lose it is not.
+/// Nothing shows whether the guest has received these two, because a busy host can delay the stop for any time. They are always
+/// forwarded. A repeated frame is harmless, and a lost one is not.
 struct Selection: Hashable, Sendable {
     /// The moment of QEMU's STOP event, CLOCK_REALTIME in microseconds.
     var cut: Int64
@@ -21,9 +21,6 @@ struct Selection: Hashable, Sendable {
 
     /// How many of the last frames taken are in doubt.
     static let doubtful: UInt64 = 2
-    /// How long before STOP a frame may have arrived and yet have been refused: QEMU's main loop and its vCPUs wait for a processor that others
-    /// use, each for some turns. On two cores with many busy programs up to 7 ms were seen.
-    static let doubt: Int64 = 100_000
     /// Without a count: how long before STOP a frame may have arrived and yet not have reached the guest. There is no limit to what is
     /// repeated then. On a machine with four busy programs the vCPUs were waited for up to 7 ms.
     static let margin: Int64 = 20_000
@@ -31,11 +28,6 @@ struct Selection: Hashable, Sendable {
     func wants(ordinal: UInt64, microseconds: Int64) -> Bool {
         if microseconds >= cut { return true }
         guard let lastTaken else { return microseconds >= min(cut, oldestLeft ?? cut) - Self.margin }
-        if ordinal > lastTaken { return true }
-        guard lastTaken - ordinal < Self.doubtful else { return false }
-        return microseconds >= cut - Self.doubt || hadStoppedReading
+        return ordinal + Self.doubtful > lastTaken
     }
-
-    /// Whether QEMU left frames in the tap long before the stop: the guest had no room for more, perhaps for a long time.
-    private var hadStoppedReading: Bool { oldestLeft.map { $0 < cut - Self.doubt } ?? false }
 }

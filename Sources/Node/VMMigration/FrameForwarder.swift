@@ -92,6 +92,18 @@ actor FrameForwarder {
         }
     }
 
+    /// Adds the frames that the recorders have left out because a tap was never empty. They arrive late, but are not lost.
+    private func collectOverlookedFrames() {
+        guard !local.process.hasEnded else { return }
+        for (interface, recorder) in recorders {
+            do {
+                for bytes in try recorder.overlookedFrames(openIn: local.process.processID) {
+                    outbox.append(CapturedFrame(interface: interface, bytes: Data(bytes)), byteCount: bytes.count)
+                }
+            } catch { logger.warning("failed to read the frames in a tap", metadata: ["migration": "\(migration)", "error": "\(error)"]) }
+        }
+    }
+
     /// Returns the frames for the request to resume. The batch is small, because the guest is paused while it is encoded and sent.
     func firstBatch(cut: Int64?) -> [CapturedFrame] {
         collect(from: cut)
@@ -132,6 +144,7 @@ actor FrameForwarder {
                 collect(from: cut)
                 let quietTime = announcedAt == nil ? Self.quietTimeWithoutAnnouncement : Self.quietTime
                 isQuiet = now - max(announcedAt ?? began, lastUnicast) > quietTime
+                if isQuiet { collectOverlookedFrames() }
             }
             let isLast = isQuiet && outbox.count == 0 && queued == 0
             let isPolling = queued > 0 || firstFrame == nil && now - began < Self.firstFramePatience

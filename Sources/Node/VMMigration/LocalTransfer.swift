@@ -165,7 +165,7 @@ package actor LocalTransfer {
     /// - Returns: How long the guest was paused; nil if it was paused before.
     package func finish(in successor: LocalMachine) async -> Duration? {
         await flows?.noteGuestResumed()
-        async let drained: Void = taps.drain(cut: stoppedAt)
+        async let drained: Void = taps.drain(cut: stoppedAt, from: source.process)
         do { try await successor.announce() } catch { warn("QEMU did not announce the guest", error) }
         await tpm.finish()
         do {

@@ -53,15 +53,24 @@ actor TapSwitchover {
     }
 
     /// Forwards frames until the bridges use the new taps. A failure is only logged, because the guest already runs.
-    func drain(cut: Int64?) async {
+    ///
+    /// - Parameter predecessor: The stopped QEMU, which has the previous taps open.
+    func drain(cut: Int64?, from predecessor: MachineProcess) async {
         guard let cut, !adapters.isEmpty else { return }
         lastUnicast = .now
+        var hasReadTaps = false
         do {
             _ = try await poll(within: Self.timeLimit, every: .milliseconds(3)) {
                 // The time is read first, so that a thread that was not scheduled does not mistake its own delay for silence.
                 let now = ContinuousClock.now
                 try forward(since: cut, atLeast: 16)
-                return now - lastUnicast > Self.quietTime && adapters.allSatisfy(\.backlog.isEmpty)
+                guard now - lastUnicast > Self.quietTime, adapters.allSatisfy(\.backlog.isEmpty) else { return false }
+                if hasReadTaps { return true }
+                hasReadTaps = true
+                for index in adapters.indices {
+                    adapters[index].backlog += try adapters[index].recorder.overlookedFrames(openIn: predecessor.processID)
+                }
+                return adapters.allSatisfy(\.backlog.isEmpty)
             }
         } catch { logger.warning("failed to deliver frames to the guest", metadata: ["vm": "\(definition.name)", "error": "\(error)"]) }
         let lost = adapters.reduce(missed) { $0 + $1.backlog.count }
