@@ -19,15 +19,19 @@ eventually() {
   until output=$("$@" 2>&1); do [ $SECONDS -lt $end ] || die "$what: not in time${output:+. Last output: $output}"; sleep 1; done
 }
 
-# install_nodes [--nvme|--kvm|--iommu] [PACKAGE.deb...] - starts the hosts of `nodes` as standalone nodes with these packages.
-install_nodes() {
+# select_hosts [--nvme|--kvm|--iommu] [PACKAGE.deb...] - sets `protocol` and `packages`, and removes the hosts when the script ends.
+select_hosts() {
   protocol=()
   case ${1:-} in --nvme | --kvm | --iommu) protocol=("$1"); shift ;; esac
   packages=("$@")
   [ $# != 0 ] || packages=("$here"/../../build-packages/${DEBIAN:+$DEBIAN/}*.deb)
   [ -e "${packages[0]}" ] || die "there are no packages; build them with \`make package\` or Lab/hosts/packages.sh"
   trap '[ -n "${KEEP:-}" ] || "$hosts" down' EXIT
+}
 
+# install_nodes [--nvme|--kvm|--iommu] [PACKAGE.deb...] - starts the hosts of `nodes` as standalone nodes with these packages.
+install_nodes() {
+  select_hosts "$@"
   "$hosts" up "${protocol[@]}" "${nodes[@]}" san
   step "installing"
   "$hosts" install "${packages[@]}"
@@ -55,13 +59,42 @@ create_cluster() {
 }
 
 # form_cluster [--nvme|--kvm|--iommu] [PACKAGE.deb...] - the hosts of `nodes` with these packages, a cluster of them, and the volumes vms and more.
+# The disks of that cluster are saved, and later tests with the same packages and hosts start from them.
 form_cluster() {
+  local host saved
+  select_hosts "$@"
+  # The NVMe target loses its reservations when it restarts.
+  [ "${protocol[*]}" != --nvme ] || { form_new_cluster "$@"; return; }
+  saved=${APUS_LAB_CACHE:-/var/cache/apus-lab}/clusters/$(cat "${packages[@]}" "$here"/{common,hosts,image}.sh | sha256sum | cut -c 1-12)
+  saved+=-$(echo "${protocol[*]} ${nodes[*]} ${DEBIAN:-} ${APUS_HOSTS_LUN_MIB:-}" | sha256sum | cut -c 1-12)
+  if [ ! -d "$saved" ]; then
+    form_new_cluster "$@"
+    step "saving the disks"
+    # Each cluster needs about 5 GB, so only the two latest are kept.
+    mkdir -p "${saved%/*}"
+    find "${saved%/*}" -mindepth 1 -maxdepth 1 -printf '%T@ %p\n' | sort -rn | tail -n +2 | cut -d ' ' -f 2- | xargs -r -d '\n' rm -rf
+    "$hosts" save "$saved"
+    return
+  fi
+  step "starting the saved cluster"
+  "$hosts" down
+  # The nodes log in to the SAN while they boot.
+  APUS_HOSTS_DISKS=$saved "$hosts" up "${protocol[@]}" san
+  "$hosts" up "${nodes[@]}"
+  for host in "${nodes[@]}"; do
+    eventually 180 "$host has quorum" run "$host" "apus cluster status"
+    eventually 180 "$host rejoins the cluster" has_state n1 "$host" up
+  done
+}
+form_new_cluster() {
   install_nodes "$@"
   step "forming a cluster"
   create_cluster hosts "${nodes[@]}"
   init_volume n1 2 vms
   init_volume n1 3 more
 }
+# has_state OBSERVER NODE STATE
+has_state() { deadline=20 run "$1" "apus cluster status || :" | grep -E "^ *[0-9]+ +$2 +$3 "; }
 
 # start_tick - the machine tick, of guest/ticks.S, on n1.
 start_tick() {

@@ -5,6 +5,7 @@
 #                                  With --kvm the nodes have an AMD CPU with SVM, and so a working /dev/kvm
 #                                  With --iommu the nodes have an IOMMU and devices for passthrough
 #   down                           ends them and removes everything
+#   save DIRECTORY                 copies the disks of the running hosts, as a power failure would leave them
 #   status                         which run, and how many paths to the SAN each node has
 #   run HOST COMMAND...            as root; `run HOST` alone opens a shell. The variable deadline sets a timeout in seconds
 #   copy FROM... TO                as scp: n1:/etc/hosts is a file on n1
@@ -25,6 +26,7 @@
 # Needs root and what `make setup` installs. DEBIAN=trixie starts hosts with Debian 13. APUS_HOSTS_MEMORY is the memory of a node in MiB, 1536 unless told otherwise.
 # APUS_HOSTS_CPUS is the number of CPUs of a node (default: 1). APUS_HOSTS_LUN_MIB is the size of data1 and data2 (default: 4096).
 # APUS_HOSTS_SLOWDOWN makes the clocks of the hosts run that many times slower (default: 1), so that default timeouts suit emulated CPUs.
+# With APUS_HOSTS_DISKS=DIRECTORY, new hosts start from the disks that `save` has written there.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
 . "$here/archive.sh"
@@ -41,7 +43,7 @@ svm_cpu=EPYC,+svm,+npt,+vme,+ibpb,+amd-ssbd,+amd-stibp,+virt-ssbd
 svm_cpu+=,-rdseed,-sha-ni,-fxsr-opt,-misalignsse,-3dnowprefetch,-osvw,-topoext,-nrip-save,-xsavec,x-force-features=on
 
 die() { echo "Lab/hosts/hosts.sh: $*" >&2; exit 1; }
-usage() { sed -n 2,27p "$0" >&2; exit 64; }
+usage() { sed -n 2,29p "$0" >&2; exit 64; }
 inside() { ip netns exec $space "$@"; }
 [[ $slowdown =~ ^[1-9]$ ]] || die "APUS_HOSTS_SLOWDOWN must be a number from 1 to 9, not \"$slowdown\""
 
@@ -95,6 +97,7 @@ make_state() {
   [ "$1" != iommu ] || truncate -s 16M "$state/adapter.lun" "$state"/n{1,2,3}.usb
   truncate -s 64M "$state/witness.lun"
   truncate -s "${APUS_HOSTS_LUN_MIB:-4096}M" "$state/data1.lun" "$state/data2.lun"
+  [ -z "${APUS_HOSTS_DISKS:-}" ] || cp --sparse=always "$APUS_HOSTS_DISKS"/* "$state/"
   cat >"$state/ssh" <<CONF
 Host n1
   HostName 10.90.0.1
@@ -274,6 +277,24 @@ down() {
 }
 empty() { [ -z "$(ip netns pids $space)" ]; }
 
+# save DIRECTORY - all hosts are paused during the copy, so that the disks are from one instant and no host misses a timeout.
+save() {
+  local host running=()
+  for host in "${hosts[@]}"; do ! pid "$host" >/dev/null || running+=("$host"); done
+  for host in "${running[@]}"; do remote "$host" sync || die "$host does not answer"; done
+  rm -rf "$1.new"
+  mkdir -p "$1.new"
+  qmp_at_once stop "${running[@]}"
+  cp --sparse=always "$state"/*.{disk,lun} "$1.new/"
+  qmp_at_once cont "${running[@]}"
+  mv -T "$1.new" "$1"
+}
+qmp_at_once() {      # COMMAND HOST...
+  local host job jobs=()
+  for host in "${@:2}"; do qmp "$host" "$1" '' & jobs+=($!); done
+  for job in "${jobs[@]}"; do wait "$job"; done
+}
+
 status() {
   local host
   need_up
@@ -412,11 +433,12 @@ command=$1; shift
 case $command:$# in
   up:*) up "$@"; exit ;;
   down:0) down; exit ;;
-  status:0 | emulate:[1-9]* | run:[1-9]* | copy:[1-9]* | install:[1-9]* | offer:1 | cut:2 | mend:2 | split:1 | join:1 | hold:1 | let-go:1 | grow:2 | usb:2 | power-off:1 | power-on:1) need_up ;;
+  status:0 | save:1 | emulate:[1-9]* | run:[1-9]* | copy:[1-9]* | install:[1-9]* | offer:1 | cut:2 | mend:2 | split:1 | join:1 | hold:1 | let-go:1 | grow:2 | usb:2 | power-off:1 | power-on:1) need_up ;;
   *) usage ;;
 esac
 case $command in
   status) status ;;
+  save) save "$1" ;;
   emulate) emulate "$@" ;;
   # --foreground lets ssh read from the terminal. A timeout of 0 means no limit.
   run) number "$1" >/dev/null; exec timeout --foreground "${deadline:-0}" ip netns exec $space ssh -F "$state/ssh" "$@" ;;

@@ -7,8 +7,6 @@
 . "$(dirname "$(realpath "$0")")/common.sh"
 
 boot_ids() { for host in "${nodes[@]}"; do run "$host" "cat /proc/sys/kernel/random/boot_id"; done; }
-# has_state OBSERVER NODE STATE
-has_state() { deadline=20 run "$1" "apus cluster status || :" | grep -E "^ *[0-9]+ +$2 +$3 "; }
 are_watchdogs_armed() { [ "$(run n1 "apus cluster fencing --json" | grep -c '"watchdogSeconds"')" = 2 ]; }
 # interruptions HOST SINCE - prints the log lines about guests that were paused or suspended.
 interruptions() {
