@@ -3,10 +3,12 @@
 import unittest
 from random import Random
 from typing import Any
+from unittest import mock
 
 from apus_provider import reconcile, sources
 from apus_provider.client import ApusError
 from apus_provider.schema import UNKNOWN, Attribute, Values, from_yaml, has_unknown, to_document, to_yaml
+from apus_provider.vm import VM
 
 DISK = (Attribute("name", "string", ""), Attribute("size", "string", ""))
 SETTINGS = (
@@ -92,3 +94,15 @@ class Merging(unittest.TestCase):
             self.assertEqual(reconcile.planned(config, state, state, state), config, f"seed {seed}")
             self.assertEqual(reconcile.assuming_unchanged(config, state), state, f"seed {seed}")
             self.assertFalse(has_unknown(reconcile.resolved(config)), f"seed {seed}")
+
+
+class Creation(unittest.TestCase):
+    def test_a_foreign_vm_is_not_adopted(self) -> None:
+        cluster = mock.Mock()
+        cluster.marker.return_value.exists.return_value = False
+        existing = {"machine": {"definition": {"id": "2C1F7A90-0000-4000-8000-000000000001"}}}
+        methods = {
+            "document": mock.Mock(return_value={"name": "web"}), "find_by_name": mock.Mock(return_value=existing),
+            "wait_until_settled": mock.Mock(), "apply": mock.Mock(side_effect=AssertionError("The provider changed a foreign VM."))}
+        with mock.patch.multiple(VM, **methods), self.assertRaisesRegex(ApusError, "The VM web already exists"):
+            VM(cluster, []).create({"name": "web", "from": None, "image": None}, {})

@@ -1,8 +1,9 @@
-import DiskImages
 import Foundation
 import Processes
 import TestSupport
 import Testing
+
+@testable import DiskImages
 
 /// Goal: QEMU accepts the metadata that turns a raw disk into an image, and finds each byte where it was.
 @Suite struct ThinWrappingTests {
@@ -12,6 +13,17 @@ import Testing
 
     /// The L1 table has a second cluster.
     @Test func wrapsLargeDisk() async throws { try await verify(size: (4 << 40) + (1 << 20)) }
+
+    @Test func secondL1ClusterContinuesTheFirst() {
+        let layout = WrappedLayout(metadataBytes: 1 << 30, guestBytes: (4 << 40) + (1 << 20))
+        func number(inCluster cluster: UInt64, at offset: Int) -> UInt64 {
+            layout.content(ofCluster: cluster)[offset..<offset + 8].reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        }
+        // The header has l1_table_offset at byte 40.
+        let first: UInt64 = number(inCluster: 0, at: 40) / 65_536
+        let expected: UInt64 = number(inCluster: first, at: 65_528) + 65_536
+        #expect(number(inCluster: first + 1, at: 0) == expected)
+    }
 
     private func verify(size: UInt64) async throws {
         let path = NSTemporaryDirectory() + "/wrapped-\(UUID())"

@@ -150,6 +150,7 @@ struct FaultToleranceLabTests {
                 try await scene.vm.waitUntil(within: 60, every: 500, "The protection report does not show the standby.") {
                     try await scene.vm.client(n1).call(Endpoints.protection).machines.first?.recovery?.outcome == .continues
                 }
+                try await scene.continuesAlone { try #require($1.signal(SIGKILL, processesNamed: "qemu-system-x86_64") == 1) }
                 // The second source is a former standby.
                 for _ in 1...2 { try await scene.takesOver { try await $0.powerOff() } }
                 for program in ["qemu-system-x86_64", "apus-checkpoint"] {

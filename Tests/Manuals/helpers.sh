@@ -104,3 +104,9 @@ purge_vms() {
   each_vm true apus vm delete --purge --yes
   apus vm purge --all --yes
 }
+
+# old_backup PLAN VM TIME: adds a backup with this time, and always the same VM ID, to the repository $WORK/PLAN. The file `key` has the backup key.
+old_backup() {
+  RESTIC_PASSWORD=$(cat key) restic --quiet --no-cache --repo "$WORK/$1" backup --host 2C1F7A90-0000-4000-8000-000000000001 \
+    --tag "machine=$2,plan=$1" --time "$3" key
+}

@@ -24,6 +24,14 @@ struct DiskBusTests {
         }
     }
 
+    @Test("An I/O error pauses the guest on every bus", arguments: [DiskBus.virtio, .virtioSCSI, .pvscsi, .sata, .ide])
+    func errorPolicy(bus: DiskBus) {
+        var definition = Sample.definition(machineType: "pc-i440fx-7.2")
+        definition.disks[0].effectiveBus = bus
+        let device = MachineDevice(disk: 0, of: definition, .nbd(socket: "/run/data.sock", export: "root"), layout: .paravirtual)
+        #expect(device.deviceOptions.contains(#""werror":"stop","rerror":"stop""#))
+    }
+
     @Test("QEMU builds and limits 16 disks on mixed buses, with a CD-ROM drive and a seed", arguments: ["bridge", "root-ports", "i440fx"])
     func mixedBuses(layout: String) async throws {
         let bed = try await TestBed()

@@ -13,8 +13,10 @@ struct SiteCommitTests {
     func keptPoints() async throws {
         try await TwoSites.run(dr: 2) { sites in
             let (hq, dr) = (sites.hq, sites.dr)
-            // root stays thick, data is thin, and the replica of extra is converted.
-            let guest = try await sites.guest(1, type: .linux) { $0.disks.append(VMDisk(name: "extra", byteCount: 16 << 20)) }
+            // root stays thick, data is thin, and the replica of extra is converted. The failover converts big in place.
+            let guest = try await sites.guest(1, type: .linux) {
+                $0.disks += [VMDisk(name: "extra", byteCount: 16 << 20), VMDisk(name: "big", byteCount: 264 << 20)]
+            }
             try await guest.write("old", at: hq)
             try await guest.replicate(every: "1h")
             _ = try await dr.client().call(Endpoints.convertDisks, guest.name, body: ConvertDisksRequest(isThin: true, disks: ["extra"]))
@@ -26,6 +28,7 @@ struct SiteCommitTests {
 
             #expect(try await dr.apus("replica failover web1 --point \(old) --yes").contains("apus replica commit"))
             try await guest.expect("old", at: dr)
+            #expect(try await dr.status(of: guest.name)?.machine.definition.disks.last?.isThin == true)
             try await guest.write("bad", at: dr)
             let process = guest.processes(at: dr)
             try await dr.apus("replica failover web1 --point \(old) --yes")

@@ -35,6 +35,12 @@ struct SiteEncryptionTests {
             try await hq.apus("replica sync web1")
             #expect(try await hq.status(of: guest.name)?.machine.encryption?.key == first)
             #expect(try await dr.status(of: guest.name)?.machine.encryption?.key == second)
+
+            // The replica of a VM that is encrypted later is encrypted with it.
+            let late = try await sites.guest(2, starts: false)
+            try await late.replicate(every: "1h")
+            try await hq.apus("vm encrypt \(late.name)")
+            #expect(try await dr.status(of: late.name)?.machine.encryption?.key == second)
             try await hq.powerOff()
 
             try await dr.apus("replica failover web1 --point \(old) --yes")

@@ -13,7 +13,17 @@ struct DynamicMemoryLabTests {
     @Test("A node reclaims by priority, returns memory, and pauses only a guest that ignores its balloon", .timeLimit(.minutes(20)))
     func reclaim() async throws {
         let stage = try await limitedStage()
-        let (low, high) = (try await startDynamicVM(2, .low, in: stage), try await startDynamicVM(3, .high, in: stage))
+        let low = try await startDynamicVM(2, .low, in: stage)
+        // The guest migrates to a node that lacks its maximum.
+        let large = try await createFixedVM(12, memoryMiB: 1_500, in: stage)
+        try await large.bring(to: ClusterStage.n2)
+        try await low.migrate(to: ClusterStage.n2)
+        try await wait(for: low, on: ClusterStage.n2) { $0.owner == ClusterStage.n2 && ($0.dynamicMemory?.assignedMiB ?? .max) < 600 }
+        try await large.delete()
+        try await low.migrate(to: ClusterStage.n1)
+        try await wait(for: low) { $0.owner == ClusterStage.n1 && $0.dynamicMemory?.assignedMiB == 1_024 }
+
+        let high = try await startDynamicVM(3, .high, in: stage)
         let fixed = try await createFixedVM(4, memoryMiB: 512, in: stage)
         let client = try low.client(ClusterStage.n1).waiting(.seconds(120))
 

@@ -71,6 +71,9 @@ private struct EverydayPass {
         try await run("apus vm set db iops.root=200 bandwidth.root=2MiB/s rate.lan=8Mbit/s")
         let expected = [#""bps": 2097152"#, #""iops": 200"#, "over 1000000 bytes", "over 1000000 bytes"]
         #expect(try await node.activeLimits(of: VMName(unchecked: "db")) == expected)
+        try await run("apus vm migrate db --to n2")
+        #expect(try await shell.lab.nodes[1].activeLimits(of: VMName(unchecked: "db")) == expected)
+        try await run("apus vm migrate db --to n1")
         try await run("apus vm set db iops.root=none bandwidth.root=none rate.lan=none")
         #expect(try await node.activeLimits(of: VMName(unchecked: "db")).isEmpty)
     }

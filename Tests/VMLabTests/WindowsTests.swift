@@ -33,6 +33,7 @@ struct WindowsTests {
         for node in ClusterStage.nodes {
             try await stage.lab.guest().makeImage(at: stage.node(node).stateFolder + "/signed.img", options: ["--signed"])
         }
+        try await verifyKeyEnrollment(in: stage)
         let machine = GuestMachine(stage, number: 6)
         let definition = VMDefinition(
             name: machine.name, id: machine.id, memoryMiB: 256, vcpus: 1, cpuModel: "Nehalem", machineType: "pc-q35-7.2", firmware: .uefi,
@@ -232,6 +233,25 @@ struct WindowsTests {
             return count != nil
         }
         return count
+    }
+
+    /// Enables Secure Boot on a stopped VM, and reads its UEFI variables from the volume.
+    private func verifyKeyEnrollment(in stage: ClusterStage) async throws {
+        let machine = GuestMachine(stage, number: 12)
+        var definition = VMDefinition.sample(
+            machine.name, id: machine.id, memoryMiB: 256, firmware: .uefi, disks: [VMDisk(name: "root", byteCount: 4 << 20)])
+        let client = try machine.client(n1)
+        _ = try await client.createMachine(CreateMachineRequest(definition: definition))
+        definition.secureBoot = true
+        let changed = try await change(to: definition, client).machine
+        let variables = try #require(changed.firmwareVariables)
+        let lun = try #require(try await client.disks().first { $0.id == variables.disk }?.lun)
+        let volume = try FileHandle(forReadingFrom: URL(filePath: stage.lab.backingFile(lun: lun)))
+        try volume.seek(toOffset: variables.byteOffset)
+        let store = try volume.read(upToCount: 256 << 10) ?? Data()
+        let hasKeys = store.range(of: Data("UEFI CA 2023".utf8)) != nil
+        #expect(hasKeys, "The UEFI variables lack the keys of 2023.")
+        try await machine.delete()
     }
 
     private func change(to definition: VMDefinition, _ client: NodeClient) async throws -> VMStatus {

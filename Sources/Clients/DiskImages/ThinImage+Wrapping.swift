@@ -23,7 +23,7 @@ extension ThinImage {
 /// A fully allocated qcow2 version 3 image (docs/interop/qcow2.txt). All positions are cluster numbers.
 ///
 /// The sequence is: header, refcount table, L1 table, refcount blocks, L2 tables, free clusters, guest data.
-private struct WrappedLayout {
+struct WrappedLayout {
     private static let clusterBytes = ThinImage.clusterBytes
     private static let entriesPerTable = clusterBytes / 8
     private static let refcountsPerBlock = clusterBytes / 2
