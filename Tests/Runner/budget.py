@@ -21,6 +21,8 @@ RELEASE_HEADER = (
     "# The other steps of `make qualify` and `make soak` on two cores: tests, seconds, CPU seconds and name.\n"
     "# `make qualify-report RECORD=1` writes this file, and replaces each row marked as an estimate with a measurement.\n")
 ESTIMATE = "estimate"
+# The times of a host that needs more than this multiple of the recorded CPU time do not become records.
+RECORDING_SLOWDOWN = 1.5
 
 
 def read_rows(path: Path) -> list[list[str]]:
@@ -111,10 +113,13 @@ class ReleaseBudget:
             if step.name not in self.rows or step.name in self.estimates or step.has_lab and self.rows[step.name][0] != len(step.tests)]
 
     def record(self, results: dict[str, Result]) -> None:
-        """Stores the costs of the steps that passed. The record of a build only grows, because the result can be an incremental one."""
+        """Stores the costs of the steps that passed, unless their host was slow.
+
+        The record of a build only grows, because the result can be an incremental one.
+        """
         lines = []
         for step in sorted((step for step in self.plan.all_steps if "standard" not in step.sets), key=lambda step: step.name):
-            if (result := results.get(step.name)) and result.verdict == "passed":
+            if (result := results.get(step.name)) and result.verdict == "passed" and result.slowdown <= RECORDING_SLOWDOWN:
                 is_faster_build = step.resumable and step.name in self.rows and result.seconds < self.rows[step.name][1].seconds
                 if not is_faster_build:
                     self.rows[step.name] = len(step.tests), Cost(result.seconds, result.cpu)

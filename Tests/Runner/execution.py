@@ -40,11 +40,13 @@ class Result:
     key: str = ""
     """The hash of all inputs of the step."""
     scope_key: str = ""
-    """The hash of the step's scope. Only the release checks set this field and the next three."""
+    """The hash of the step's scope. Only the release checks set this field and the next four."""
     commit: str = ""
     stage: str = ""
     started: int = 0
     """In seconds since 1970."""
+    slowdown: float = 0
+    """How many times the recorded CPU time its host needed."""
     messages: list[str] = field(default_factory=list)
 
 

@@ -31,7 +31,7 @@ class Keys:
         # These variables select seeds, cases and programs.
         self.variables = sorted(
             f"{name}={value}" for name, value in os.environ.items()
-            if name.startswith("APUS_") and name not in ("APUS_BUILD_CACHE", "APUS_RELEASES"))
+            if name.startswith("APUS_") and name not in ("APUS_BUILD_CACHE", "APUS_HOSTS_SLOWDOWN", "APUS_RELEASES"))
         if paths is None:
             paths = []
             for directory, subdirectories, names in os.walk(root):

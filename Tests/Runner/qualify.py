@@ -63,6 +63,7 @@ class Run:
         self.products = ledger.Ledger(checkout / ".build-products.json")
         self.results: dict[str, Result] = {}
         """The latest attempt of each step in this run."""
+        self.slowdown = 1.0
 
     def qualify(self, only: list[str]) -> bool:
         """Runs the open steps of all stages, or of those that `only` names. Another name repeats the steps that start with it.
@@ -86,10 +87,7 @@ class Run:
             if not (part := self.startable(part, release)):
                 continue
             print(f"Stage: {stage.name}", flush=True)
-            if stage.name == plan.STANDARD:
-                budget.run_calibrated(part, costs, budget.read_costs(self.checkout), self.run)
-            else:
-                self.run(part, costs, SETTLING_SECONDS)
+            self.run(part, costs, 0 if stage.name == plan.STANDARD else SETTLING_SECONDS)
         has_passed = self.finish(release)
         for problem in limits.excess():
             print(problem)
@@ -122,9 +120,22 @@ class Run:
         if not self.is_built(build):
             return None
         release, results = plan.load(self.checkout, self.cache), self.ledger.read()
+        self.measure_host(release)
+        if build.name in self.results:
+            results[build.name].slowdown = self.slowdown
         self.ledger.write({step.name: replace(results.get(step.name, Result("not run")), stage=step.stage) for step in release.all_steps})
         report.update_manual(self.root)
         return release
+
+    def measure_host(self, release: Plan) -> None:
+        """Runs the shortest probes. Their CPU time scales the expected costs and the time limits of this run."""
+        recorded = budget.read_costs(self.checkout)
+        costs = {name: cost for name, (_, cost) in recorded.items()}
+        probes = sorted(budget.probes(release.qualification, recorded), key=lambda step: costs[step.name].seconds)[:10]
+        results: dict[str, Result] = {}
+        run_steps(probes, costs, {}, self.checkout, self.logs, lambda step, result: results.update({step.name: result}), self.deadline)
+        self.slowdown = round(budget.slowdown(results, recorded), 1)
+        print(f"This host needs {self.slowdown} times the recorded CPU time.", flush=True)
 
     def state(self, step: Step, results: dict[str, Result]) -> str:
         return report.state(step, results, self.keys)
@@ -154,17 +165,19 @@ class Run:
         return [step for step in part if not missing.intersection(step.needs)]
 
     def costs(self, limits: budget.ReleaseBudget, earlier: dict[str, Result]) -> dict[str, Cost]:
-        """Prefers the cost of the latest pass, which is more likely to come from this host."""
-        return limits.costs() | {name: Cost(result.seconds, result.cpu) for name, result in earlier.items() if result.verdict == "passed"}
+        """Returns the expected costs on this host. The latest pass of a step is more current than its record."""
+        measured = {name: result for name, result in earlier.items() if result.verdict == "passed"}
+        return {name: cost.slowed(self.slowdown) for name, cost in limits.costs().items()} | {
+            name: Cost(result.seconds, result.cpu).slowed(self.slowdown / max(result.slowdown, 1)) for name, result in measured.items()}
 
-    def run(self, part: list[Step], costs: dict[str, Cost], settling_seconds: float = 0, limit: int = LIMIT_SECONDS) -> dict[str, Result]:
-        """Runs steps until the deadline, and returns their results."""
+    def run(self, part: list[Step], costs: dict[str, Cost], settling_seconds: float = 0, limit: int = LIMIT_SECONDS) -> None:
+        """Runs steps until the deadline."""
         keys = {step.name: self.keys.of(step) for step in part}
-        run_steps(part, costs, keys, self.checkout, self.logs, self.record, self.deadline, limit, settling_seconds)
-        return {name: result for name, result in self.results.items() if name in keys}
+        run_steps(part, costs, keys, self.checkout, self.logs, self.record, self.deadline, limit, settling_seconds, self.slowdown)
 
     def record(self, step: Step, result: Result) -> None:
         result = replace(result, commit=self.commit, stage=step.stage, scope_key=self.keys.of_scope(step), messages=[])
+        result.slowdown = self.slowdown
         last = (self.products if step.resumable else self.ledger).read().get(step.name)
         if last and last.verdict == "unfinished":
             result.seconds, result.cpu = round(last.seconds + result.seconds, 1), round(last.cpu + result.cpu, 1)

@@ -73,6 +73,8 @@ def summary(release: Plan, results: dict[str, Result], keys: Keys, limits: budge
         states = count([state(step, results, keys) for step in stage.steps], ledger.STATES)
         figure = f"{planned[stage.name]:.1f}" if stage.is_counted else "-"
         origin = f", at {commits(members)}" if commits(members) else ""
+        slowest = max((result.slowdown for result in members), default=0)
+        origin += f", on a host that was up to {slowest} times slower" if slowest > budget.RECORDING_SLOWDOWN else ""
         lines.append(f"{stage.name:10}{minutes(members):8.1f}{figure:>8}  {states}{origin}")
     lines.append(f"{'Total':10}{total:8.1f}{sum(planned.values()):8.1f}  The budget is {budget.RELEASE_MINUTES} planned minutes.")
     members = [results.get(step.name, Result("not run")) for step in release.soak]
@@ -118,7 +120,8 @@ def report(root: Path, release: Plan, records_costs: bool) -> bool:
     if unmeasured := limits.unmeasured():
         problems.append(
             f"Steps without a current record of their cost: {len(unmeasured)}, starting with {unmeasured[0]}. "
-            "After they have passed, run: make qualify-report RECORD=1")
+            f"After they have passed on a host that is at most {budget.RECORDING_SLOWDOWN} times slower than the records, "
+            "run: make qualify-report RECORD=1")
     problems += limits.excess()
     print("\n".join(problems) or "This commit is qualified.")
     return not problems

@@ -50,9 +50,9 @@ def cost_of(step: Step, last: Result | None) -> Cost:
     return Cost(step.minutes * 60, step.minutes * 60) if step.minutes else Cost(300, 240)
 
 
-def limit_of(step: Step, default: int) -> int:
-    """Returns the time limit of a step in seconds. A slow host needs up to twice the expected duration."""
-    return BUILD_LIMIT_SECONDS if step.resumable else max(default, int(2 * 60 * (step.minutes or 0)))
+def limit_of(step: Step, default: int, slowdown: float = 1) -> int:
+    """Returns the time limit of a step in seconds, on a host that needs `slowdown` times the recorded CPU time."""
+    return int(slowdown * (BUILD_LIMIT_SECONDS if step.resumable else max(default, 2 * 60 * (step.minutes or 0))))
 
 
 def fit(steps: list[Step], costs: dict[str, Cost], cpus: float) -> bool:
@@ -136,7 +136,7 @@ class PressureGate:
 
 def run_steps(
     steps: list[Step], costs: dict[str, Cost], keys: dict[str, str], root: Path, logs: Path, record: Callable[[Step, Result], None],
-    deadline: float = float("inf"), step_limit: int = LIMIT_SECONDS, settling_seconds: float = 0,
+    deadline: float = float("inf"), step_limit: int = LIMIT_SECONDS, settling_seconds: float = 0, slowdown: float = 1,
 ) -> None:
     """Runs the steps in this order of priority, and records each attempt. The monotonic `deadline` interrupts the running steps.
 
@@ -164,7 +164,7 @@ def run_steps(
             waiting.remove(step)
             running.append(step)
             started[step.name] = now
-            limit = max(1, int(min(limit_of(step, step_limit), deadline - now)))
+            limit = max(1, int(min(limit_of(step, step_limit, slowdown), deadline - now)))
             threading.Thread(target=work, args=[step, limit], daemon=True).start()
         if not running:
             return
@@ -178,7 +178,7 @@ def run_steps(
         if isinstance(result, Exception):
             raise result
         running.remove(step)
-        if result.verdict == "unfinished" and not step.resumable and limit == limit_of(step, step_limit):
+        if result.verdict == "unfinished" and not step.resumable and limit == limit_of(step, step_limit, slowdown):
             result.verdict, result.failed = "failed", 1
         if result.verdict == "unfinished" and step.resumable or result.verdict == "inconclusive" and step.name not in repeated:
             repeated.add(step.name)

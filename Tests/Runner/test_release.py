@@ -127,6 +127,7 @@ class RunTests(RepositoryTests):
         super().setUp()
         self.verdicts: dict[str, str] = {}
         self.attempts: list[str] = []
+        self.limits: dict[str, int] = {}
         self.now = 1e9
         variables = {"SWIFT": "echo", "JOBS": "2", "APUS_BUILD_CACHE": str(self.directory / "cache"), "PATH": os.environ["PATH"]}
         self.enterContext(mock.patch.dict(os.environ, variables, clear=True))
@@ -143,6 +144,7 @@ class RunTests(RepositoryTests):
         """A build takes ten minutes unless it is a continuation, and each other step takes one."""
         seconds = 600 if step.resumable and not self.verdicts.pop("is continued", "") else 60
         self.attempts.append(step.name)
+        self.limits[step.name] = limit
         self.now += min(seconds, limit)
         return Result("unfinished" if seconds > limit else self.verdicts.get(step.name, "passed"), seconds=min(seconds, limit), key=key)
 
@@ -219,6 +221,16 @@ class RunTests(RepositoryTests):
         del self.verdicts[BUILDS[1]]
         self.assertEqual(self.piece(), [BUILDS[1], HOST, LAB])
         self.assertTrue(self.is_qualified())
+
+    def test_a_slow_host_gets_longer_limits_and_sets_no_records(self) -> None:
+        with mock.patch("budget.slowdown", return_value=3):
+            self.piece()
+        self.assertEqual((self.limits[HOST], self.limits[BUILDS[1]]), (3 * 1200, 3 * 3600))
+        self.assertEqual({self.results()[name].slowdown for name in [*BUILDS, HOST]}, {3})
+        self.assertFalse(self.is_qualified())
+        self.assertIn("up to 3 times slower", self.output.getvalue())
+        limits = budget.ReleaseBudget(self.root, self.plan())
+        self.assertEqual((limits.minutes()["hosts"], limits.unmeasured()), (10, [BUILDS[1]]))
 
     def test_a_plan_over_the_budget_fails(self) -> None:
         (self.root / RELEASE_COSTS).write_text(FILES[RELEASE_COSTS].replace("600 1 hosts", "60000 1 hosts"))
