@@ -115,9 +115,14 @@ public struct LabMachine<Base: MachineStage>: Sendable {
 
     /// Types a line on the guest's console. Repeat it if the guest may not listen yet.
     public func type(_ line: String, on node: NodeName, times: Int = 1) async throws {
+        // The socket holds 278 unread bytes. QEMU then retries each byte, and writes it to the log again.
         let typing = #"""
             my $console = IO::Socket::UNIX->new($ARGV[0]) or die "console: $!";
+            defined(my $reader = fork) or die "fork: $!";
+            if (!$reader) { 1 while sysread($console, my $output, 4096); exit }
             for (1..$ARGV[1]) { print $console "\n$ARGV[2]\n"; $console->flush; sleep 1 }
+            shutdown $console, 2;
+            waitpid $reader, 0;
             """#
         _ = try await stage.node(node).exec(
             ["perl", "-MIO::Socket::UNIX", "-e", typing, "/run/apus/machines/\(name)/serial.sock", "\(times)", line])
