@@ -22,6 +22,9 @@ options=()
 # has_changed FILE - stores standard input in FILE.new. Succeeds if it differs from FILE.
 has_changed() { cat >"$1.new" && ! cmp --silent "$1" "$1.new"; }
 
+# has_only_additions FILE - whether FILE.new has all lines of FILE. No existing module was compiled with a header that is new.
+has_only_additions() { [ -e "$1" ] && ! grep -qvxFf "$1.new" "$1"; }
+
 # remove_stale_products BUILD CONFIGURATION - SwiftPM recompiles nothing after a change to a C header, so this deletes the project's modules.
 remove_stale_products() {
   local stamp=$1/$2.headers list directory
@@ -30,7 +33,7 @@ remove_stale_products() {
     find Sources \( -name '*.h' -o -name '*.modulemap' \) -print0 | LC_ALL=C sort -z | xargs -0 -r sha256sum
     # The headers of Debian's packages. Other systems have no such list.
     if command -v dpkg-query >/dev/null; then "$checkout/Lab/setup.sh" --versions compiler | sed -n '/-dev /p'; fi
-  } | has_changed "$stamp"; then
+  } | has_changed "$stamp" && ! has_only_additions "$stamp"; then
     [ ! -e "$stamp" ] || echo "C headers have changed. Compiling all modules of Apus again."
     for list in "$1"/*-linux-*/"$2"/*.build/sources; do
       directory=${list%/sources}

@@ -37,6 +37,8 @@ model 'added = 77, value = 1'
 expect '1 5' 'a change to a struct in an indirect dependency'
 echo '#define LIMIT 6' >Sources/CLimit/shim.h
 expect '1 6' 'a change to a C header'
+touch Sources/CLimit/new.h
+! Lab/build.sh | grep 'C headers have changed' || { echo "A new header has caused a full build." >&2; exit 1; }
 
 mkdir "$work/second"
 cp -r Lab Web Tests Sources Package.swift "$work/second/"
