@@ -6,6 +6,9 @@ import Testing
 /// Goal: on real taps, the kernel does what the recorder and the injector count on. Needs root; fails, not skips, without it.
 @Suite("Frames on real taps", .serialized, .timeLimit(.minutes(1)))
 struct TapTests {
+    /// A stall of the host between QEMU's last read and the stop of the guest. Its length must not affect which frames are repeated.
+    private static let hostStallMicroseconds: UInt32 = 120_000
+
     /// Runs a test with the guest's old and new tap, the outside network, a recorder on the old tap and an injector on the new one.
     private func withSwitchover(_ body: (TapLab, Tap, Tap, Wire, FrameRecorder, FrameInjector) async throws -> Void) async throws {
         try await TapLab.with { try await body($0, $0.tap("source"), $0.tap("destination"), $0.outside(), $0.recorder(), $0.injector()) }
@@ -64,7 +67,7 @@ struct TapTests {
             let cut: Int64
             switch reader {
             case .isQuick, .isKeptWaiting:
-                usleep(120_000)
+                usleep(Self.hostStallMicroseconds)
                 cut = currentMicroseconds()
                 expected = reader == .isQuick ? [18, 19] : Array(10..<20)
             case .takesTwoMore:
@@ -94,7 +97,7 @@ struct TapTests {
             let recorder = try await lab.recorder()
             for number in UInt32(8)..<20 { try wire.send(frame(to: guest, number: number)) }
             for number in 0..<taken { #expect(tap.take().flatMap { SwitchoverFramesTests.number(of: $0) } == number) }
-            usleep(120_000)
+            usleep(Self.hostStallMicroseconds)
             let cut = currentMicroseconds()
             let first = recorder.frames(from: cut, after: 0)
             try wire.send(frame(to: guest, number: 20))

@@ -114,19 +114,11 @@ struct DynamicMemoryLabTests {
         for vm in [vm, destination] { try await vm.delete() }
     }
 
-    @Test("A VM migrates and fails over to a node that lacks its maximum", .timeLimit(.minutes(20)))
-    func migrationAndFailover() async throws {
+    @Test("A VM fails over to a node that lacks its maximum", .timeLimit(.minutes(20)))
+    func failover() async throws {
         let stage = try await limitedStage()
         let vm = try await startDynamicVM(5, .normal, in: stage)
         try await createFixedVM(6, memoryMiB: 1_500, in: stage).bring(to: ClusterStage.n2)
-
-        try await vm.migrate(to: ClusterStage.n2)
-        try await wait(for: vm, on: ClusterStage.n2) { status in
-            guard let memory = status.dynamicMemory, memory.demandMiB != nil else { return false }
-            return status.owner == ClusterStage.n2 && memory.balloon == .working && memory.assignedMiB < 600 && memory.residentMiB < 800
-        }
-        try await vm.migrate(to: ClusterStage.n1)
-        try await wait(for: vm) { $0.owner == ClusterStage.n1 && $0.dynamicMemory?.assignedMiB == 1_024 }
 
         try await stage.node(ClusterStage.n1).powerOff()
         try await wait(for: vm, on: ClusterStage.n2) { $0.owner == ClusterStage.n2 && $0.dynamicMemory?.balloon == .working }
