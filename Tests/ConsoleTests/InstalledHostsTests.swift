@@ -66,6 +66,8 @@ private final class NewUser {
         try await Chromium.run(by: ["ip", "netns", "exec", "apus-hosts"], seconds: 900) { browser in
             try await browser.look(.desk)
             do { try await body(NewUser(browser)) } catch {
+                let text: String = try await browser.value("document.body.innerText")
+                print("The page shows:\n\(text)")
                 try await browser.picture("failed installed hosts")
                 throw error
             }

@@ -9,8 +9,8 @@ let lastID = 0
 const asked = new Set()
 const doubleClick = 1000
 
-/** A task that the node has told of is in the copy of the cluster soon. */
-const longestUntilSeen = 15_000
+/** How long a new task can be missing from the stream of changes before the console asks for it. */
+const streamTimeout = 15_000
 
 /**
  * @typedef {object} Hearing
@@ -74,21 +74,29 @@ export async function order(title, method, path = '', body, hearing = {}) {
  * @param {ClusterTask} task
  */
 async function endOf({ id }) {
-  let wasSeen = false
-  const ended = until(({ cluster }) => {
-    const task = cluster.tasks.get(id)
-    wasSeen ||= task !== undefined
-    return wasSeen && (!task || task.outcome)
-  })
-  await Promise.race([ended, pause(longestUntilSeen).then(() => wasSeen ? ended : undefined)])
-  const task = current().cluster.tasks.get(id)
-  if (!task) throw new Error('The result of the task is unknown because the node is not responding.')
+  const task = await finished(id)
   if (task.outcome === 'failed') {
     // Only the report has the losses as data. Without it, the text of the problem still explains the failure.
     const losses = await call('GET', route('tasks', id)).then(report => report.error?.losses, () => undefined)
     throw losses?.length ? new LossRefusal(losses) : new Error(task.problem ?? 'The task failed.')
   }
   return task.outcome === 'done' ? task : undefined
+}
+
+/**
+ * Returns a task when it has an outcome. The stream of a busy node can be late, so the node is asked about a task that it lacks.
+ * @param {string} id
+ */
+async function finished(id) {
+  const streamed = () => current().cluster.tasks.get(id)
+  for (;;) {
+    await Promise.race([until(streamed), pause(streamTimeout)])
+    await until(() => !streamed() || streamed()?.outcome)
+    /** @type {ClusterTask | undefined} */
+    const task = streamed() ?? await call('GET', route('tasks', id)).then(report => report.task, () => streamed())
+    if (!task) throw new Error('The result of the task is unknown because the node is not responding.')
+    if (task.outcome) return task
+  }
 }
 
 /** @param {number} id @param {Partial<Order>} part */
