@@ -97,11 +97,13 @@ let package = Package(
         .systemLibrary(name: "CNBD", path: "Sources/Clients/C/CNBD", providers: [.apt(["libnbd-dev"])]),
         .systemLibrary(name: "COpenSSL", path: "Sources/Clients/C/COpenSSL", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CZlib", path: "Sources/Clients/C/CZlib", providers: [.apt(["zlib1g-dev"])]),
+        .systemLibrary(name: "CZstd", path: "Sources/Clients/C/CZstd", providers: [.apt(["libzstd-dev"])]),
         .target(name: "CPAM", path: "Sources/Clients/C/CPAM", linkerSettings: [.linkedLibrary("pam")]),
         .target(name: "CBlockDevice", path: "Sources/Clients/C/CBlockDevice"),
         .target(name: "CLocalDisk", path: "Sources/Clients/C/CLocalDisk"),
         .target(name: "CPacketSocket", path: "Sources/Clients/C/CPacketSocket"),
         .target(name: "CProcess", path: "Sources/Clients/C/CProcess"),
+        .target(name: "CTCPWindow", path: "Sources/Clients/C/CTCPWindow"),
 
         // Clients of one thing each.
         library("Clients/ByteStreams", [nioCore, nioPosix, nioWebSocket]),
@@ -111,7 +113,9 @@ let package = Package(
         library("Clients/Processes", [subprocess, systemPackage]),
         library("Clients/Corosync", ["CCorosync", "ClusterModel", "DurableFiles", "Executors", "Processes"]),
         library("Clients/QMP", ["ClusterModel", "Executors", "UnixSockets", logging, nioCore, nioPosix]),
-        library("Clients/QEMU", ["CProcess", "ClusterModel", "Executors", "Processes", "QMP", "UnixSockets"]),
+        library("Clients/QEMU", ["CProcess", "ClusterModel", "Executors", "Processes", "QMP", "StreamCompression", "UnixSockets"]),
+        // The compressed blocks and the bandwidth limit of a memory stream.
+        library("Clients/StreamCompression", ["CZstd"]),
         library("Clients/SCSI", ["ClusterModel"]),
         library("Clients/ISCSI", ["CISCSI", "SCSI"]),
         library("Clients/Ceph", ["CCeph", "ClusterModel", "EmulatedDisks", "Executors", "ReservationRules", "SCSI"]),
@@ -206,7 +210,7 @@ let package = Package(
         library("Node/DataPathServer", ["CEpoll", "ClusterModel", "DataPath", "EmulatedDisks", "ISCSI", "NBD", "SCSI", "UnixSockets"]),
 
         // The process that carries a machine's memory to another node. It decides nothing, and outlives the node service.
-        library("Node/MemoryRelay", ["COpenSSL", "UnixSockets"]),
+        library("Node/MemoryRelay", ["COpenSSL", "CTCPWindow", "StreamCompression", "UnixSockets"]),
 
         // The process that holds the output of a fault-tolerant VM until its standby has the checkpoint. It outlives the node service.
         library(
@@ -266,14 +270,14 @@ let package = Package(
             "Node/VMProcess",
             [
                 "ByteStreams", "Checkpoints", "CloudInitSeed", "ClusterAPI", "ClusterModel", "ClusterRules", "DiskImages", "Executors",
-                "MachineRules", "MigrationRules", "NBDClient", "NodeClient", "NodeContext", "NodeHost", "QEMU", "QMP", "SwitchoverFrames",
-                logging,
+                "MachineRules", "MigrationRules", "NBDClient", "NodeClient", "NodeContext", "NodeHost", "QEMU", "QMP", "StreamCompression",
+                "SwitchoverFrames", logging,
             ]),
         library(
             "Node/VMMigration",
             [
                 "ClusterAPI", "ClusterModel", "DurableFiles", "Executors", "MachineRules", "MigrationRules", "NodeContext", "NodeHost",
-                "NodeIdentity", "NodeStorage", "QEMU", "QMP", "SwitchoverFrames", "VMProcess", logging,
+                "NodeIdentity", "NodeStorage", "QEMU", "QMP", "StreamCompression", "SwitchoverFrames", "VMProcess", logging,
             ]),
         library(
             "Node/VMFaultTolerance",
@@ -313,7 +317,8 @@ let package = Package(
             [
                 "ByteStreams", "CZlib", "ClusterAPI", "ClusterModel", "ClusterRules", "DataPath", "DiskImages", "DurableFiles", "Executors",
                 "MachineRules", "Membership", "MigrationRules", "NBDClient", "NodeClient", "NodeContext", "NodeHost", "NodeStorage", "QEMU",
-                "QMP", "RecoveryPoints", "SiteLink", "UnixSockets", "VMDefinitions", "VMMigration", "VMProcess", "VMRuntime", logging,
+                "QMP", "RecoveryPoints", "SiteLink", "StreamCompression", "UnixSockets", "VMDefinitions", "VMMigration", "VMProcess",
+                "VMRuntime", logging,
             ]),
         library(
             "Node/Failover",
@@ -428,7 +433,7 @@ let package = Package(
                 "TestSupport", "ClusterModel", "DataPath", "DataPathServer", "EmulatedDisks", "ISCSI", "NBD", "SCSI", "SeededRandom",
                 "SharedDisks", "UnixSockets",
             ]),
-        tests("MemoryRelayTests", ["TestSupport", "MemoryRelay", "NodeIdentity", "SeededRandom", "UnixSockets"]),
+        tests("MemoryRelayTests", ["TestSupport", "MemoryRelay", "NodeIdentity", "SeededRandom", "StreamCompression", "UnixSockets"]),
         tests(
             "CheckpointTests",
             [

@@ -17,7 +17,7 @@
 set -euo pipefail
 
 building=(
-  python3 rsync gcc g++ libc6-dev linux-libc-dev libiscsi-dev libnbd-dev libsqlite3-dev libpam0g-dev libssl-dev zlib1g-dev
+  python3 rsync gcc g++ libc6-dev linux-libc-dev libiscsi-dev libnbd-dev libsqlite3-dev libpam0g-dev libssl-dev libzstd-dev zlib1g-dev
   libcfg-dev libcmap-dev libcorosync-common-dev libcpg-dev libvotequorum-dev      # the client libraries of Corosync
   librados-dev librbd-dev                        # only for the headers: the programs load Ceph's libraries on demand
   libldap-dev                                    # only for the headers, like Ceph

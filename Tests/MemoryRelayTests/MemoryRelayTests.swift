@@ -1,5 +1,4 @@
 import Foundation
-import SeededRandom
 import TestSupport
 import Testing
 import UnixSockets
@@ -8,11 +7,6 @@ import UnixSockets
 
 @Suite("Memory between two relays", .timeLimit(.minutes(1)))
 struct MemoryRelayTests {
-    private static func bytes(_ count: Int, seed: UInt64) -> [UInt8] {
-        var random = SeededGenerator(seed: seed)
-        return (0..<count / 8).flatMap { _ in withUnsafeBytes(of: random.next()) { Array($0) } }
-    }
-
     /// Expects that two bytes and then the end of the stream arrive, and closes both sockets.
     private static func transfer(from source: Int32, through stand: RelayStand) throws {
         sendAll([6, 7], to: source)
@@ -28,8 +22,8 @@ struct MemoryRelayTests {
         let stand = try RelayStand()
         let receiver = try stand.receive()
         let (sender, source) = try stand.send(connections: connections)
-        let memory = Self.bytes(9 << 20, seed: 1)
-        let answer = Self.bytes(1 << 20, seed: 2)
+        let memory = SampleData.random(9 << 20, seed: 1)
+        let answer = SampleData.random(1 << 20, seed: 2)
         Thread.detachNewThread {
             var sent = 0
             // As a QEMU does: many small pieces, and large ones.
@@ -76,6 +70,33 @@ struct MemoryRelayTests {
         try Self.transfer(from: source, through: stand)
         #expect(try #require(sender.result()).get().problem == nil)
         #expect(try #require(receiver.result()).get().problem == nil)
+    }
+
+    @Test(
+        "A sender keeps the limit of the node service, compresses unless the receiver is older, and reports its totals",
+        arguments: [(1, nil), (3, nil), (1, 1)] as [(Int, UInt8?)])
+    func compression(connections: Int, receiverVersion: UInt8?) throws {
+        let stand = try RelayStand()
+        let receiver = try stand.receive(version: receiverVersion)
+        let (sender, service, path) = try stand.sendOnRequest(.memory(allowsCompression: true), connections: connections)
+        defer { close(service) }
+        sendAll("127.0.0.1 \(stand.port)\n".utf8, to: service)
+        try #require(receiveAll(1, from: service) == [1])
+        sendAll([UInt64(1_000_000)].withUnsafeBytes(Array.init), to: service)
+        let memory = SampleData.compressible(2 << 20, seed: 4)
+        let source = try UnixSocket.open(path)
+        Thread.detachNewThread {
+            sendAll(memory, to: source)
+            close(source)
+        }
+        let destination = try #require(try stand.arrival())
+        #expect(receiveAll(memory.count + 1, from: destination) == memory)
+        close(destination)
+        #expect(try #require(sender.result()).get().problem == nil)
+        #expect(try #require(receiver.result()).get().problem == nil)
+        var totals: [UInt64] = [0, 0]
+        while totals[0] < memory.count { try #require(recv(service, &totals, 16, Int32(MSG_DONTWAIT)) == 16) }
+        #expect(receiverVersion == 1 ? totals[1] == totals[0] : totals[1] < totals[0] / 4 * 3, "\(totals)")
     }
 
     @Test(
@@ -132,7 +153,7 @@ struct MemoryRelayTests {
         let stand = try RelayStand()
         let receiver = try stand.receive()
         let (sender, source) = try stand.send(connections: connections)
-        let memory = Self.bytes(1 << 20, seed: 3)
+        let memory = SampleData.random(1 << 20, seed: 3)
         Thread.detachNewThread {
             // For ever, as far as this test is concerned.
             for _ in 0..<10_000 { sendAll(memory[...], to: source) }

@@ -56,11 +56,28 @@ final class RelayStand {
     }
 
     /// The relay of n2, which waits for n1.
-    func receive() throws -> RunningRelay {
-        RunningRelay(
-            MemoryRelay(
-                way: .receive(socket: folder + "/arriving.sock"), peer: "n1", migration: Self.migration,
-                identityFolder: try identity(of: "n2", in: "lab"), user: 0, group: 0), listener: network)
+    func receive(version: UInt8? = nil) throws -> RunningRelay {
+        var relay = MemoryRelay(
+            way: .receive(socket: folder + "/arriving.sock"), peer: "n1", migration: Self.migration,
+            identityFolder: try identity(of: "n2", in: "lab"), user: 0, group: 0)
+        if let version { relay.version = version }
+        return RunningRelay(relay, listener: network)
+    }
+
+    /// Opens a stream with one lane in place of the relay of n1.
+    func connectAsSender() throws -> (control: TLSSession, lane: TLSSession) {
+        let context = try TLSContext(
+            identityFolder: identity(of: "n1", in: "lab"), isSender: true, peer: "n2", migration: Self.migration, version: 0)
+        let end = ContinuousClock.now + .seconds(10)
+        func open() throws -> TLSSession {
+            try context.session(over: connect(to: "127.0.0.1", port: port, until: end), isSender: true, within: .seconds(10))
+        }
+        let control = try open()
+        try control.say(1, until: end)
+        let lane = try open()
+        try control.say(until: end)
+        try control.hear(until: end)
+        return (control, lane)
     }
 
     /// The relay of a node that sends to n2, and the connection of its QEMU.
@@ -79,12 +96,15 @@ final class RelayStand {
     }
 
     /// The relay of n1 that waits for its destination, the connection of its node service, and the socket for its QEMU.
-    func sendOnRequest() throws -> (relay: RunningRelay, service: Int32, path: String) {
+    func sendOnRequest(
+        _ content: MemoryRelay.Content = .messages, connections: Int = 1
+    ) throws -> (relay: RunningRelay, service: Int32, path: String) {
         let path = folder + "/leaving.sock"
         let listener = try Self.listener(at: path)
-        let relay = MemoryRelay(
-            way: .sendOnRequest, peer: "n2", migration: Self.migration, identityFolder: try identity(of: "n1", in: "lab"), user: 0, group: 0
-        )
+        var relay = MemoryRelay(
+            way: .sendOnRequest, peer: "n2", migration: Self.migration, identityFolder: try identity(of: "n1", in: "lab"), user: 0,
+            group: 0, connections: connections)
+        relay.content = content
         return (RunningRelay(relay, listener: listener), try UnixSocket.open(path), path)
     }
 

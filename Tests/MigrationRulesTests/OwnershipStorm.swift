@@ -177,7 +177,8 @@ struct MigrationWorld {
         switch effect {
         case .prepareBothEnds: toDestination.append(.prepare)
         case .stopGuest: if source == .running { source = .paused }
-        case .waitForDestination, .startTransfer, .allowBlackout, .throttleEarlier, .startPostCopy, .confirmReceived, .recoverPostCopy:
+        case .waitForDestination, .startTransfer, .allowBlackout, .updateDowntimeLimit, .throttleEarlier, .startPostCopy, .confirmReceived,
+            .recoverPostCopy:
             break
         // Its disks are within reach here; `LentDiskTests` has those that are not.
         case .writeMaps: feed(.mapsWritten)

@@ -24,7 +24,8 @@ extension MigrationTests {
                 try await machine.type("/apus/watchdog 3 &", on: first.node)
                 try await machine.console(on: first.node).wait(for: "WATCHDOG 3")
                 // It stands still for longer than the watchdog waits, and nobody feeds it meanwhile.
-                let slowly = try await machine.start(machine.order(to: other(first.node), .quick, bandwidth: 100_000_000))
+                let slowly = try await machine.start(
+                    machine.order(to: other(first.node), .quick, bandwidth: 100_000_000, compression: false))
                 let moved = try await machine.record(of: slowly, within: 60)
                 #expect(moved.outcome == .completed && (moved.blackoutMilliseconds ?? 0) > 4_000, "\(moved)")
                 let there = try await machine.settle(within: 20)

@@ -131,8 +131,8 @@ extension MigrationTests {
             do {
                 // A node that is cut off learns a moment after the others that its machines run elsewhere.
                 try await RunWatcher.during(machine, overlapping: test.end == .anywhere ? .seconds(2) : .zero) {
-                    // 25 MB/s: the first pass takes seconds, in which something can go wrong.
-                    let bandwidth: UInt64? = test.moment == .firstPass ? 200_000_000 : nil
+                    // The compressed first pass takes seconds, in which something can go wrong.
+                    let bandwidth: UInt64? = test.moment == .firstPass ? 100_000_000 : nil
                     let migration = try await machine.start(machine.order(to: destination, bandwidth: bandwidth))
                     try await machine.wait(for: test.moment.phase, of: migration, within: 20)
                     if test.moment == .firstPass { try await machine.waitForMemory(of: migration) }

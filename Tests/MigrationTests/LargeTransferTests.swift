@@ -60,6 +60,17 @@ struct LargeTransferTests {
             #expect(try await vm.record(of: canceled, within: 60).outcome == .cancelled)
             for node in [Stage.n1, Stage.n2] { try await migrate(to: node, usesMultifd: true) }
             #expect(try await vm.journal().good)
+
+            let checked = MovingMachine(stage, number: 17, guest: .linux)
+            try await stage.lab.guest().makeImage(
+                at: stage.lab.node("n1").runtimeFolder + "/memory.img", options: ["pti=off", "apus.memory=64:24:4"])
+            try await checked.whileThere(image: "/run/apus/memory.img") { _ in
+                try await checked.expectGoodMemory(on: Stage.n1)
+                try await stage.lab.limit(to: BitRate("100Mbit"))
+                try await checked.expectCompressedMigration(checked.order(to: Stage.n2))
+                #expect(
+                    try await checked.execute(.queryMigrateCapabilities, on: Stage.n2).contains(.init(capability: .multifd, state: true)))
+            }
         }
     }
 

@@ -30,7 +30,7 @@ extension MigrationTests {
 
                 #expect(record.outcome == .completed && record.isRunning && record.owner == destination, "\(record)")
                 #expect(record.message == "\(machine.name) is running on \(destination).")
-                #expect(record.passes >= 1 && record.transferredBytes > 10 << 20, "\(record)")
+                #expect(record.passes >= 1 && record.uncompressedBytes ?? 0 > 10 << 20 && record.transferredBytes > 1 << 20, "\(record)")
                 let blackout = try #require(record.blackoutMilliseconds)
                 #expect(blackout > 0 && blackout <= record.totalMilliseconds, "\(record)")
                 // A guest that was silent just before the switchover gives no gap to measure.

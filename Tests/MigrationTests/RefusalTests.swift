@@ -76,7 +76,7 @@ extension MigrationTests {
             let before = try await machine.settle(within: 20)
             let process = try machine.processes(on: Stage.n1)
             try await RunWatcher.during(machine) {
-                let migration = try await machine.start(machine.order(to: Stage.n2, kind, bandwidth: 200_000_000))
+                let migration = try await machine.start(machine.order(to: Stage.n2, kind, bandwidth: 100_000_000))
                 try await machine.waitForMemory(of: migration)
                 _ = try await machine.client().cancelMigration(of: machine.name)
                 let record = try await machine.record(of: migration, within: 20)

@@ -70,7 +70,7 @@ extension MigrationTests {
             try await machine.bring(to: Stage.n1)
             let held = try moment.held.map { try stage.hold($0, on: Stage.n1) }
             defer { try? held?.release() }
-            let migration = try await machine.start(machine.order(to: Stage.n2, bandwidth: moment == .firstPass ? 100_000_000 : nil))
+            let migration = try await machine.start(machine.order(to: Stage.n2, bandwidth: moment == .firstPass ? 50_000_000 : nil))
             try await machine.wait(for: moment.phase, of: migration)
             #expect(try stage.node(Stage.n1).signal(SIGTERM, processesNamed: "apusd") == 1)
             let record = try await machine.record(of: migration, within: 60)

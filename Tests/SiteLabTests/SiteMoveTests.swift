@@ -27,7 +27,8 @@ struct SiteMoveTests {
                         let written = try await guest.waitForWrites(at: sites.dr)
                         try await sites.dr.apus("replica sync web1")
                         if node == "n1" { #expect(try await guest.verifyPoint(at: sites.hq).last >= written) }
-                        try await guest.move(from: sites.dr, to: sites.hq)
+                        let summary = try await guest.move(from: sites.dr, to: sites.hq, options: "--bandwidth 100Mbit")
+                        #expect(summary.contains(/Uncompressed .*, [1-8]\d% was sent/), "\(summary)")
                     }
                 }
             }
@@ -134,10 +135,13 @@ extension SiteGuest {
     private static let consent = "--accept-loss recovery-points,failover"
 
     /// Moves the running VM, and waits until it writes at the destination.
-    func move(from source: TestSite, to destination: TestSite, node: String = "", options: String = "") async throws {
-        print(try await source.apus("vm migrate \(name) --to \(destination.name)/\(node) \(Self.consent) \(options)"))
+    @discardableResult
+    func move(from source: TestSite, to destination: TestSite, node: String = "", options: String = "") async throws -> String {
+        let summary = try await source.apus("vm migrate \(name) --to \(destination.name)/\(node) \(Self.consent) \(options)")
+        print(summary)
         #expect(processes(at: source).isEmpty)
         try await waitForWrites(at: destination)
+        return summary
     }
 
     /// Starts a move between the nodes n1, runs `body` while the move waits at a pause point, and waits for the command to end.

@@ -612,6 +612,7 @@ type MigrationOutcome = 'completed' | 'failed' | 'cancelled' | 'lost'
 type MigrationPhase = 'queued' | 'preparing' | 'transferring' | 'pre-switchover' | 'device-state' | 'committing' | 'resuming' | 'post-copy' | 'completed' | 'failed' | 'cancelled'
 
 interface MigrationPlan {
+  compressedBytes?: number  // Expected size of the memory in use on the link, from a compressed sample. Absent if compression would not help.
   dirtyBytesPerSecond: number  // Measured through QEMU's `calc-dirty-rate`.
   linkBytesPerSecond: number  // Measured by sending data to the destination over the migration network, after the bandwidth cap.
   memoryBytes: number  // Guest memory in use, as far as it is known. All of it is transferred at least once.
@@ -627,7 +628,7 @@ interface MigrationPlan {
 }
 
 interface MigrationProgress {
-  bytesPerSecond: number  // Link throughput over the last measuring interval.
+  bytesPerSecond: number  // Throughput over the last measuring interval, before compression.
   dirtyBytesPerSecond: number  // How fast the guest changes memory, as QEMU measured at the end of the last pass.
   elapsedMilliseconds: number
   note?: string  // The latest decision and its reason.
@@ -638,6 +639,7 @@ interface MigrationProgress {
   throttlePercent: number  // How much the guest's vCPUs are throttled, in percent.
   totalBytes: number  // Guest memory, in bytes.
   transferredBytes: number  // Sent over the link so far, in bytes.
+  uncompressedBytes?: number  // The size of the sent data before compression, in bytes.
 }
 
 interface MigrationRecord {
@@ -654,7 +656,8 @@ interface MigrationRecord {
   source: string
   startedAt: string
   totalMilliseconds: number  // Time from the request to the end of the migration.
-  transferredBytes: number
+  transferredBytes: number  // Sent over the link, in bytes.
+  uncompressedBytes?: number  // The size of the sent data before compression, in bytes.
   visibleGapMilliseconds?: number  // Longest interruption that a network peer observed: from the last frame on the source to the first on the destination. Absent if the guest sent no frames.
 }
 

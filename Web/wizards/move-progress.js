@@ -65,7 +65,8 @@ export function MoveResult({ name, record, samples, plan }) {
     ['Downtime (blackout)', durationOrNone(plan?.predictedBlackoutMilliseconds), durationOrNone(record.blackoutMilliseconds)],
     ['Longest network outage', '-', durationOrNone(record.visibleGapMilliseconds)],
     ['Passes', String(plan?.predictedPasses ?? '-'), String(record.passes)],
-    ['Transferred', '-', bytes(record.transferredBytes)],
+    ['Size before compression', plan ? bytes(plan.memoryBytes) : '-', bytes(record.uncompressedBytes ?? record.transferredBytes)],
+    ['Transferred', plan ? bytes(plan.compressedBytes ?? plan.memoryBytes) : '-', bytes(record.transferredBytes)],
     ['Forwarded network frames', '-', String(record.forwardedFrames)],
   ]
   const verdict = isDone ? `${name} is running on ${record.owner ?? record.order.destination}` : `${name} remains on ${record.owner ?? record.source}`

@@ -1,7 +1,8 @@
-import Glibc
+import Foundation
+import StreamCompression
 
 /// The request with which the node service connects a sender to its destination. See ``MemoryRelay/Way/sendOnRequest``.
-struct DestinationRequest {
+struct DestinationRequest: Sendable {
     let address: String
     let port: UInt16
     private let service: LocalSocket
@@ -29,4 +30,29 @@ struct DestinationRequest {
 
     /// Reports that the other relay has accepted the connection. A service that has exited meanwhile needs no reply.
     func confirm() { _ = [UInt8(1)].withUnsafeBytes(service.write) }
+
+    /// Applies the bandwidth limits of the node service and reports the totals, until the service closes the connection.
+    func serve(_ link: StreamLink) {
+        Thread.detachNewThread {
+            var reported = StreamTotals()
+            while true {
+                if isReady(service.descriptor, for: POLLIN, until: .now + .milliseconds(20)) {
+                    var limit: UInt64 = 0
+                    switch withUnsafeMutableBytes(of: &limit, service.read) {
+                    case .moved: link.limit(to: limit == 0 ? nil : limit)
+                    case .blocked: break
+                    case .ended: return
+                    }
+                }
+                let totals = link.totals
+                if totals != reported, report(totals) { reported = totals }
+            }
+        }
+    }
+
+    /// Returns whether the connection has taken the report. It is full if the service does not read it.
+    @discardableResult
+    func report(_ totals: StreamTotals) -> Bool {
+        if case .moved = [totals.uncompressedBytes, totals.sentBytes].withUnsafeBytes(service.write) { true } else { false }
+    }
 }

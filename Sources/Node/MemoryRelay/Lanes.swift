@@ -1,12 +1,14 @@
+import CTCPWindow
 import Foundation
+import StreamCompression
 import Synchronization
 
-/// Connections that carry side by side what the source's QEMU sends, because one thread encrypts no more than one core can.
+/// Parallel connections that carry the blocks of the source's QEMU, because one thread encrypts no more than one core can.
 ///
-/// Each has a thread of its own, and they take turns with the pieces. So these need no numbers, and arrive in their order.
+/// Each connection has a thread. They take turns with the blocks, so the blocks arrive in order without sequence numbers.
 final class Lanes: Sendable {
-    /// More than QEMU writes at once.
-    private static let pieceByteCount = 256 << 10
+    /// Unsent data in the kernel can no longer be compressed, and must drain while the guest is paused.
+    private static let maxUnsentBytes: Int32 = 128 << 10
 
     private struct State {
         var carried: UInt64 = 0
@@ -16,28 +18,28 @@ final class Lanes: Sendable {
     private let state = Mutex(State())
     private let sessions: [TLSSession]
     private let local: LocalSocket
+    /// nil at the destination.
+    private let reader: BlockReader?
     /// Open for the lane whose turn it is.
     private let gates: [DispatchSemaphore]
     private let ended = DispatchSemaphore(value: 0)
 
     /// - Parameter sessions: The same ones as at the other end, in the same order; at least one.
-    init(_ sessions: [TLSSession], local: LocalSocket) {
-        (self.sessions, self.local) = (sessions, local)
+    init(_ sessions: [TLSSession], local: LocalSocket, reader: BlockReader? = nil) {
+        (self.sessions, self.local, self.reader) = (sessions, local, reader)
         gates = sessions.map { _ in DispatchSemaphore(value: 0) }
     }
 
-    /// Since the beginning.
+    /// The bytes so far, before compression.
     var carried: UInt64 { state.withLock(\.carried) }
     /// QEMU has closed its end, or the stream is broken.
     var isOver: Bool { state.withLock(\.isOver) }
     var problem: String? { state.withLock(\.problem) }
 
-    func begin(isSender: Bool) {
+    func begin() {
         for lane in sessions.indices {
             Thread.detachNewThread { [self] in
-                let room = UnsafeMutableRawBufferPointer.allocate(byteCount: Self.pieceByteCount + 4, alignment: 4_096)
-                defer { room.deallocate() }
-                if isSender { send(lane, room) } else { receive(lane, room) }
+                if let reader { send(lane, from: reader) } else { receive(lane) }
                 sessions[lane].finish(within: MemoryRelay.farewell)
                 ended.signal()
             }
@@ -54,48 +56,61 @@ final class Lanes: Sendable {
         }
     }
 
-    private func send(_ lane: Int, _ room: UnsafeMutableRawBufferPointer) {
-        let piece = UnsafeMutableRawBufferPointer(rebasing: room[4...])
-        while true {
-            let taken = inTurn(lane) { () -> Int? in
-                switch finished(local.descriptor, POLLIN, { local.read(into: piece) }) {
-                case .moved(let count):
-                    state.withLock { $0.carried += UInt64(count) }
-                    return count
-                case .ended(let problem): end(problem)
-                case .blocked: break
+    private func send(_ lane: Int, from reader: BlockReader) {
+        let session = sessions[lane]
+        var maxUnsentBytes = Self.maxUnsentBytes
+        setsockopt(session.socket, Int32(IPPROTO_TCP), TCP_NOTSENT_LOWAT, &maxUnsentBytes, socklen_t(MemoryLayout<Int32>.size))
+        var largestWindow = 0
+        func nextBlock() -> OutgoingBlock? {
+            let block = reader.next()
+            if block == nil { end(reader.problem) }
+            return block
+        }
+        while let block = inTurn(lane, nextBlock) {
+            var bottleneck: Bottleneck?
+            let problem = give(block.frame, session.socket) { bytes in
+                let progress = session.write(bytes)
+                if case .blocked = progress {
+                    // The receive window shrinks only while the other relay leaves data unread.
+                    let window = ctcp_peer_window(session.socket)
+                    largestWindow = max(largestWindow, window)
+                    bottleneck = window < largestWindow / 8 ? .receiver : .link
                 }
-                return nil
+                return progress
             }
-            guard let taken else { return }
-            room.storeBytes(of: UInt32(taken).bigEndian, as: UInt32.self)
-            if let problem = give(room[..<(taken + 4)], sessions[lane].socket, sessions[lane].write) { return fail(problem) }
+            state.withLock { $0.carried += UInt64(block.uncompressedBytes) }
+            reader.finish(block, limitedBy: bottleneck)
+            if let problem { return fail(problem) }
         }
     }
 
-    private func receive(_ lane: Int, _ room: UnsafeMutableRawBufferPointer) {
+    private func receive(_ lane: Int) {
+        let decoder = BlockDecoder()
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: BlockHeader.maxBlockBytes, alignment: 4_096)
+        defer { withExtendedLifetime(decoder) { buffer.deallocate() } }
         while true {
-            let count: Int?
-            switch take(4, lane, room) {
-            case .moved: count = Int(UInt32(bigEndian: room.load(as: UInt32.self)))
+            var block: UnsafeRawBufferPointer?
+            switch take(BlockHeader.byteCount, lane, buffer) {
+            case .moved:
+                do throws(BlockError) {
+                    let header = try BlockHeader(UnsafeRawBufferPointer(buffer))
+                    guard case .moved = take(header.payloadBytes, lane, buffer) else { throw .incomplete }
+                    block = try decoder.decode(header, payload: UnsafeRawBufferPointer(rebasing: buffer[..<header.payloadBytes]))
+                } catch { return fail("\(error)") }
             case .ended(let problem?): return fail(problem)
-            default: count = nil
-            }
-            if let count {
-                guard count <= Self.pieceByteCount else { return fail("received an oversized chunk of \(count) bytes") }
-                guard case .moved = take(count, lane, room) else { return fail("a chunk is incomplete") }
+            default: break
             }
             let isGiven = inTurn(lane) { () -> Bool? in
                 // All that was sent before has been given to QEMU.
-                guard let count else {
+                guard let block else {
                     end(nil)
                     return nil
                 }
-                if let problem = give(room[..<count], local.descriptor, local.write) {
+                if let problem = give(block, local.descriptor, local.write) {
                     fail(problem)
                     return nil
                 }
-                state.withLock { $0.carried += UInt64(count) }
+                state.withLock { $0.carried += UInt64(block.count) }
                 return true
             }
             guard isGiven != nil else { return }
@@ -111,14 +126,16 @@ final class Lanes: Sendable {
         return isOver ? nil : body()
     }
 
+    /// Closes the connection to QEMU, which wakes the threads that wait for it.
     private func end(_ problem: String?) {
         state.withLock { state in
             state.problem = state.isOver ? state.problem : problem
             state.isOver = true
         }
+        if let reader { reader.stop() } else { shutdown(local.descriptor, Int32(SHUT_RDWR)) }
     }
 
-    /// Wakes the lanes that wait for the other end. Whoever waits for QEMU wakes when its connection is closed.
+    /// Also wakes the lanes that wait for the other relay or for their turn.
     private func fail(_ problem: String) {
         end(problem)
         for session in sessions { shutdown(session.socket, Int32(SHUT_RDWR)) }
@@ -143,17 +160,15 @@ final class Lanes: Sendable {
             let rest = UnsafeMutableRawBufferPointer(rebasing: room[done..<count])
             switch finished(sessions[lane].socket, POLLIN, { sessions[lane].read(into: rest) }) {
             case .moved(let more): done += more
-            case let ending: return done == 0 ? ending : .ended("a chunk is incomplete")
+            case let ending: return done == 0 ? ending : .ended("\(BlockError.incomplete)")
             }
         }
         return .moved(done)
     }
 
     /// - Returns: Why not all of it could be given.
-    private func give(
-        _ bytes: Slice<UnsafeMutableRawBufferPointer>, _ socket: Int32, _ write: (UnsafeRawBufferPointer) -> Progress
-    ) -> String? {
-        var rest = bytes
+    private func give(_ bytes: UnsafeRawBufferPointer, _ socket: Int32, _ write: (UnsafeRawBufferPointer) -> Progress) -> String? {
+        var rest = bytes[...]
         while !rest.isEmpty {
             switch finished(socket, POLLOUT, { write(UnsafeRawBufferPointer(rebasing: rest)) }) {
             case .moved(let count): rest = rest.dropFirst(count)

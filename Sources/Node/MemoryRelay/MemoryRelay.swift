@@ -1,4 +1,5 @@
 import Foundation
+import StreamCompression
 
 /// Carries one migration's memory between the QEMU of this node and the relay of another one, encrypted.
 ///
@@ -14,11 +15,23 @@ public struct MemoryRelay: Sendable {
         ///
         /// The first client of the listener is the node service. It writes `ADDRESS PORT` and a newline, and receives one byte when the
         /// other relay has accepted the connection. If it closes the connection without a request, the relay exits.
+        ///
+        /// For memory, the connection then carries 64-bit integers. The service sends each new limit in bytes per second, or 0 for none.
+        /// The relay sends its totals before and after compression.
         case sendOnRequest
         /// QEMU here listens at this Unix socket.
         case receive(socket: String)
     }
+    /// What a sender carries.
+    public enum Content: Hashable, Sendable {
+        /// A stream of requests and replies, which the relay forwards without a queue.
+        case messages
+        /// The memory of a VM. The relay applies the bandwidth limit of the node service, and can compress it.
+        case memory(allowsCompression: Bool)
+    }
     public var way: Way
+    /// What this relay sends. A receiver follows its sender.
+    public var content = Content.messages
     /// The node at the other end, as its certificate names it.
     public var peer: String
     public var migration: String
@@ -36,6 +49,10 @@ public struct MemoryRelay: Sendable {
         (self.way, self.peer, self.migration, self.connections) = (way, peer, migration, connections)
         (self.identityFolder, self.user, self.group) = (identityFolder, user, group)
     }
+
+    /// The first protocol version with compressed blocks. The receiver of release 0.5.0 announces version 1.
+    private static let compressionVersion: UInt8 = 2
+    var version = compressionVersion
 
     /// More would not help: QEMU reads its memory with one thread.
     public static let connectionLimit = 8
@@ -56,31 +73,34 @@ public struct MemoryRelay: Sendable {
         defer { shutdown(listener, Int32(SHUT_RDWR)) }
         let context = try readIdentity()
         try giveUpPrivileges()
-        guard way == .sendOnRequest else { return try serve(listener, context, request: nil) }
+        let link = StreamLink()
+        guard way == .sendOnRequest else { return try serve(listener, context, link, request: nil) }
         let request = try DestinationRequest(from: listener, acceptWithin: Self.handshake)
         var sender = self
         sender.way = .send(address: request.address, port: request.port)
-        return try sender.serve(listener, context, request: request)
+        return try sender.serve(listener, context, link, request: request)
     }
 
-    private func serve(_ listener: Int32, _ context: TLSContext, request: DestinationRequest?) throws(RelayError) -> RelayReport {
-        let first = try open(listener, context, isFirst: true, request: request)
+    private func serve(
+        _ listener: Int32, _ context: TLSContext, _ link: StreamLink, request: DestinationRequest?
+    ) throws(RelayError) -> RelayReport {
+        let first = try open(listener, context, link, isFirst: true, request: request)
         // QEMU opens further connections for multifd channels, or for urgent pages in post-copy. The first one is the migration.
         Thread.detachNewThread {
             do throws(RelayError) {
                 while true {
-                    let next = try open(listener, context, isFirst: false)
+                    let next = try open(listener, context, link, isFirst: false)
                     Thread.detachNewThread { _ = carry(next) }
                 }
             } catch {}
         }
-        return carry(first)
+        return carry(first) { request?.report(link.totals) }
     }
 
     /// Certificate and key are read one after the other. When the node renews them in between they do not fit, and the next time they do.
     private func readIdentity() throws(RelayError) -> TLSContext {
         func read() throws(RelayError) -> TLSContext {
-            try TLSContext(identityFolder: identityFolder, isSender: isSender, peer: peer, migration: migration)
+            try TLSContext(identityFolder: identityFolder, isSender: isSender, peer: peer, migration: migration, version: version)
         }
         do { return try read() } catch {
             usleep(100_000)
@@ -99,21 +119,26 @@ public struct MemoryRelay: Sendable {
 
     /// Opens the next connection from QEMU to QEMU. They reach the other one in the order in which this one opens them, by which it knows them.
     private func open(
-        _ listener: Int32, _ context: TLSContext, isFirst: Bool, request: DestinationRequest? = nil
+        _ listener: Int32, _ context: TLSContext, _ link: StreamLink, isFirst: Bool, request: DestinationRequest? = nil
     ) throws(RelayError) -> Ends {
         let end = ContinuousClock.now + (isFirst ? Self.patience : .seconds(1_000_000))
         switch way {
         case .sendOnRequest: throw .noDestination
         case .send(let address, let port):
             // The first is ready before QEMU sends anything, because then the guest may stand still.
-            let early = isFirst ? try reachAll(address, port, context, besides: connections > 1 ? connections : 0) : nil
+            let fewest = content == .messages ? 0 : 1
+            let early = isFirst ? try reachAll(address, port, context, besides: connections > 1 ? connections : fewest) : nil
             if isFirst { note("ready") }
             request?.confirm()
+            if content != .messages { request?.serve(link) }
             let local = LocalSocket(try awaitQEMU(listener, besides: early?.session, until: end))
-            let (session, lanes) = if let early { early } else { try reachAll(address, port, context, besides: 0) }
+            let (session, lanes) = if let early { early } else { try reachAll(address, port, context, besides: fewest) }
             try session.say(until: .now + Self.handshake)
             try session.hear(until: .now + Self.handshake)
-            return Ends(session: session, local: local, lanes: lanes.isEmpty ? nil : Lanes(lanes, local: local))
+            guard !lanes.isEmpty else { return Ends(session: session, local: local) }
+            let allowsCompression = content == .memory(allowsCompression: true) && session.peerVersion >= Self.compressionVersion
+            let reader = BlockReader(socket: local.descriptor, link: link, allowsCompression: allowsCompression)
+            return Ends(session: session, local: local, lanes: Lanes(lanes, local: local, reader: reader))
         case .receive(let path):
             let session = try awaitPeer(listener, context, until: end)
             let count = Int(try session.hear(until: .now + Self.handshake))
@@ -188,11 +213,11 @@ public struct MemoryRelay: Sendable {
         throw .silence
     }
 
-    private func carry(_ ends: Ends) -> RelayReport {
+    private func carry(_ ends: Ends, atEnd: () -> Void = {}) -> RelayReport {
         let (session, local, lanes) = (ends.session, ends.local, ends.lanes)
         // The first connection carries both directions, or the one from the destination.
         let (carriesThere, carriesBack) = lanes == nil ? (true, true) : (!isSender, isSender)
-        lanes?.begin(isSender: isSender)
+        lanes?.begin()
         let began = ContinuousClock.now
         var leaving = Passage()
         var arriving = Passage()
@@ -211,6 +236,7 @@ public struct MemoryRelay: Sendable {
             // Nothing here tells that the lanes are done.
             poll(&waiting, 2, lanes == nil ? -1 : 100)
         }
+        atEnd()
         let carried = lanes?.carried ?? 0
         let report = RelayReport(
             sent: leaving.carried + (isSender ? carried : 0), received: arriving.carried + (isSender ? 0 : carried),

@@ -7,18 +7,20 @@ final class TLSContext: @unchecked Sendable {
     private let context: OpaquePointer
     private let protocolName: UnsafeMutableBufferPointer<UInt8>
     private let peer: String
+    private let version: UInt8
 
     /// Reads the certificate and the key that a node has for memory streams.
     ///
     /// - Parameters:
     ///   - peer: The one node that may be at the other end.
     ///   - migration: Both ends name it, so that no stream arrives at a port that another migration had before.
-    init(identityFolder: String, isSender: Bool, peer: String, migration: String) throws(RelayError) {
+    ///   - version: The protocol version that a receiver announces.
+    init(identityFolder: String, isSender: Bool, peer: String, migration: String, version: UInt8) throws(RelayError) {
         guard let context = SSL_CTX_new(isSender ? TLS_client_method() : TLS_server_method()) else { throw .tls(Self.lastProblem()) }
         let name = Array("apus-memory/1 \(migration)".utf8)
         protocolName = .allocate(capacity: name.count + 1)
         _ = protocolName.initialize(from: [UInt8(name.count)] + name)
-        (self.context, self.peer) = (context, peer)
+        (self.context, self.peer, self.version) = (context, peer, version)
         let part = identityFolder + (isSender ? "/client" : "/server")
         guard copenssl_only_tls13(context) == 1,
             SSL_CTX_use_certificate_chain_file(context, part + "-cert.pem") == 1,
@@ -65,7 +67,7 @@ final class TLSContext: @unchecked Sendable {
         SSL_get0_alpn_selected(handle, &name, &length)
         guard length > 0 else { throw .refused(peer: peer, "the peer did not send a migration ID") }
         // A client is done before its certificate was looked at (RFC 8446, section 2), so it waits for a word of the server.
-        if isSender { try session.hear(until: end) } else { try session.say(until: end) }
+        if isSender { session.peerVersion = try session.hear(until: end) } else { try session.say(version, until: end) }
         return session
     }
 
@@ -82,6 +84,8 @@ final class TLSSession: @unchecked Sendable {
     private let session: OpaquePointer
     private let peer: String
     let socket: Int32
+    /// The protocol version of the receiver; 0 at the receiver.
+    fileprivate(set) var peerVersion: UInt8 = 0
     /// How many bytes of the current ``write(_:)`` are encrypted, and wait in the write buffer.
     private var bufferedByteCount = 0
 

@@ -21,14 +21,16 @@ struct MigrationAccount {
 
     func status(_ id: UUID, _ rules: SourceMigration) -> MigrationStatus {
         let statistics = rules.statistics
+        let sent = statistics?.sentSoFar(in: rules.phase)
         return MigrationStatus(
             id: id, order: rules.order, source: rules.source,
             progress: MigrationProgress(
                 phase: rules.phase, pass: statistics?.pass ?? 0, totalBytes: statistics?.totalBytes ?? 0,
-                transferredBytes: statistics?.transferredBytes ?? 0, remainingBytes: statistics?.remainingBytes ?? 0,
+                transferredBytes: sent?.sent ?? 0, remainingBytes: statistics?.remainingBytes ?? 0,
                 bytesPerSecond: rules.bytesPerSecond, dirtyBytesPerSecond: statistics?.dirtyBytesPerSecond ?? 0,
                 predictedBlackoutMilliseconds: rules.predictedBlackout?.milliseconds,
-                throttlePercent: statistics?.throttlePercent ?? 0, elapsedMilliseconds: elapsed.milliseconds, note: note),
+                throttlePercent: statistics?.throttlePercent ?? 0, elapsedMilliseconds: elapsed.milliseconds, note: note,
+                uncompressedBytes: sent?.uncompressed),
             record: record)
     }
 
@@ -51,10 +53,11 @@ struct MigrationAccount {
         record = MigrationRecord(
             id: id, order: rules.order, source: rules.source, outcome: ending.outcome, owner: ending.owner, isRunning: ending.isRunning,
             startedAt: startedAt, totalMilliseconds: elapsed.milliseconds, blackoutMilliseconds: blackout?.milliseconds,
-            visibleGapMilliseconds: visibleGap?.milliseconds, transferredBytes: last?.transferredBytes ?? 0, passes: passes,
+            visibleGapMilliseconds: visibleGap?.milliseconds, transferredBytes: last?.linkBytes ?? 0, passes: passes,
             forwardedFrames: forwardedFrames, message: cause + ending.message)
         let user = requestedBy
         record?.requestedBy = user
+        record?.uncompressedBytes = last?.transferredBytes
     }
 }
 

@@ -45,7 +45,8 @@ extension MigrationRecord {
         return MigrationStatus(
             id: id, order: order, source: source,
             progress: MigrationProgress(
-                phase: phase, pass: passes, transferredBytes: transferredBytes, elapsedMilliseconds: totalMilliseconds),
+                phase: phase, pass: passes, transferredBytes: transferredBytes, elapsedMilliseconds: totalMilliseconds,
+                uncompressedBytes: uncompressedBytes),
             record: self)
     }
 }

@@ -5,11 +5,12 @@ import Foundation
 import MigrationRules
 import QEMU
 import QMP
+import StreamCompression
 import VMProcess
 
 /// The source QEMU's side of a memory transfer: which knobs are turned, and in which order QEMU wants them.
 package struct QEMUTransfer: Sendable {
-    /// QEMU's default cap is 128 MiB/s (migration.json, `max-bandwidth`); without a cap of the operator's we mean none.
+    /// QEMU's default cap is 128 MiB/s (migration.json, `max-bandwidth`). ``stream`` applies the limit instead, after compression.
     private static let noCap: UInt64 = 1 << 40
 
     package let monitor: QMPClient
@@ -28,6 +29,8 @@ package struct QEMUTransfer: Sendable {
     var isToldToSwitchOver = false
     /// Post-copy is being taken up again.
     var isRecovering = false
+    /// The relay or the site link that carries the memory; nil within a node.
+    package var stream: (any StreamControl)?
     /// By how many the bandwidth was divided last.
     package var sharers = 1
     /// The disks whose dirty bitmaps the destination expects after the switchover.
@@ -52,7 +55,7 @@ package struct QEMUTransfer: Sendable {
             .migrateSetParameters(
                 QMPMigrationParameters(
                     downtimeLimitMilliseconds: UInt64(allowedBlackout.milliseconds),
-                    maxBandwidthBytesPerSecond: order.bandwidthBitsPerSecond.map { max($0 / 8, 1) } ?? Self.noCap,
+                    maxBandwidthBytesPerSecond: Self.noCap,
                     maxPostcopyBandwidthBytesPerSecond: order.bandwidthBitsPerSecond.map { max($0 / 8, 1) } ?? 0,
                     cpuThrottleInitialPercent: 20, cpuThrottleIncrementPercent: 10, throttleTriggerThresholdPercent: 100,
                     xbzrleCacheBytes: cacheBytes)))
@@ -61,24 +64,23 @@ package struct QEMUTransfer: Sendable {
     /// Connects a relay to the destination.
     ///
     /// - Parameter sender: A relay that was started in advance. It is replaced if the destination has declined multifd.
-    /// - Returns: What ``start(by:)`` wants.
+    /// - Returns: What ``start(by:)`` wants, and the relay for ``stream``.
     package func open(
-        _ ready: IncomingReady, at destination: NodeName, for local: LocalMachine, sender: SendingRelay? = nil
-    ) async throws -> String {
+        _ ready: IncomingReady, for order: MigrationOrder, from folder: MachineFolder, sender: SendingRelay
+    ) async throws -> (way: String, relay: SendingRelay) {
         // The relay encrypts the stream. A long-running QEMU can still have credentials from a migration without one.
         try await monitor.execute(.migrateSetParameters(QMPMigrationParameters(tlsCredentials: "")))
         if let channels = ready.multifdChannels { try await MigrationSetup.enableMultifd(channels: channels, in: monitor) }
-        if let sender, sender.isMultifd == (ready.multifdChannels != nil) {
-            return try await "unix:" + sender.connect(to: ready.address, port: ready.port)
-        }
-        return try await self.way(to: ready, at: destination, from: local.process.folder)
+        let isMultifd = ready.multifdChannels != nil
+        let relay = sender.isMultifd == isMultifd ? sender : try await startSender(for: order, from: folder, isMultifd: isMultifd)
+        let socket = try await relay.connect(to: ready.address, port: ready.port)
+        relay.limit(to: order.bandwidthBitsPerSecond.map { $0 / 8 })
+        return ("unix:" + socket, relay)
     }
 
-    private func way(to ready: IncomingReady, at destination: NodeName, from folder: MachineFolder) async throws -> String {
-        try await "unix:"
-            + streams.send(
-                of: migration, from: folder, to: destination.rawValue, at: ready.address, port: ready.port,
-                isMultifd: ready.multifdChannels != nil)
+    func startSender(for order: MigrationOrder, from folder: MachineFolder, isMultifd: Bool) async throws -> SendingRelay {
+        try await streams.startSender(
+            of: migration, from: folder, to: order.destination.rawValue, isMultifd: isMultifd, allowsCompression: order.allowsCompression)
     }
 
     /// Connects a relay to the thin disks that the destination exports, and returns the path of its socket.
@@ -94,10 +96,11 @@ package struct QEMUTransfer: Sendable {
     /// - Parameters:
     ///   - cap: Bit/s for all of them together.
     ///   - count: Of the migrations that leave this node now.
-    package func keep(to cap: UInt64, among count: Int) async throws {
+    ///   - isBeforeSwitchover: In post-copy, QEMU applies the limit, because only it can exempt the pages that the guest waits for.
+    package func keep(to cap: UInt64, among count: Int, isBeforeSwitchover: Bool) async throws {
         let part = max(cap / 8 / UInt64(count), 1)
-        try await monitor.execute(
-            .migrateSetParameters(QMPMigrationParameters(maxBandwidthBytesPerSecond: part, maxPostcopyBandwidthBytesPerSecond: part)))
+        if isBeforeSwitchover { stream?.limit(to: part) }
+        try await monitor.execute(.migrateSetParameters(QMPMigrationParameters(maxPostcopyBandwidthBytesPerSecond: part)))
     }
 
     package func allow(blackout: Duration) async throws {
@@ -116,7 +119,12 @@ package struct QEMUTransfer: Sendable {
     }
 
     func startPostCopy() async throws { try await monitor.execute(.migrateStartPostcopy, within: busyTimeout) }
-    package func continueSwitchover() async throws { try await monitor.execute(.migrateContinue(), within: busyTimeout) }
+
+    /// Sends the rest without the bandwidth limit, because the guest is paused.
+    package func continueSwitchover() async throws {
+        stream?.limit(to: nil)
+        try await monitor.execute(.migrateContinue(), within: busyTimeout)
+    }
 
     /// Cancels, and tears down a connection that hangs.
     ///
@@ -152,7 +160,8 @@ package struct QEMUTransfer: Sendable {
 
     /// Post-copy whose link broke: connect again and go on (migration.json, `resume`).
     package func recover(to ready: IncomingReady, at destination: NodeName, from folder: MachineFolder) async throws {
-        try await monitor.execute(.resumePostcopy(to: way(to: ready, at: destination, from: folder)))
+        let socket = try await streams.send(of: migration, from: folder, to: destination.rawValue, at: ready.address, port: ready.port)
+        try await monitor.execute(.resumePostcopy(to: "unix:" + socket))
     }
 
     /// Waits until memory flows again. A connection that cannot be made leaves QEMU paused, and no event tells (migration.c, `migrate_fd_connect`).
@@ -176,6 +185,7 @@ package struct QEMUTransfer: Sendable {
             sentBytes: (memory.normalPages &+ memory.zeroPages) &* memory.pageSizeBytes &+ compressed)
         // Pages that could not be compressed count among the bytes as whole ones.
         if let told = reply.compression { statistics.savedBytes = max(told.pages &* memory.pageSizeBytes, told.bytes) - told.bytes }
+        statistics.stream = stream.map(\.totals).map { StreamBytes(uncompressed: $0.uncompressedBytes, sent: $0.sentBytes) }
         return statistics
     }
 

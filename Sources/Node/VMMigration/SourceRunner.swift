@@ -202,6 +202,8 @@ package actor SourceRunner {
         for await _ in ticks(every: .milliseconds(50), startsNow: true) {
             if rules.phase == .transferring || rules.phase == .postCopy, let statistics = await transfer.statistics() {
                 lastStatistics = .now
+                // Under a low limit, QEMU waits for seconds until the relay has sent its queue.
+                if order.bandwidthBitsPerSecond != nil, statistics.stream != rules.statistics?.stream { tell(.working) }
                 tell(.statistics(statistics))
                 await shareBandwidth()
             }
@@ -213,7 +215,7 @@ package actor SourceRunner {
         let count = tools.departures?.sharers ?? 1
         guard let cap = order.bandwidthBitsPerSecond, count > 0, count != transfer.sharers else { return }
         do {
-            try await transfer.keep(to: cap, among: count)
+            try await transfer.keep(to: cap, among: count, isBeforeSwitchover: !transfer.isToldToSwitchOver)
             transfer.sharers = count
         } catch {
             tools.logger.info("failed to apply the shared bandwidth limit", metadata: ["id": "\(id)", "reason": "\(error)"])
@@ -245,7 +247,8 @@ package actor SourceRunner {
         case .allowBlackout(let blackout):
             account.note =
                 "Copying the memory that changed during the last pass. The downtime limit is now \(Int(blackout.milliseconds)) ms."
-            await attempt { try await self.transfer.allow(blackout: blackout) }
+            await perform(.updateDowntimeLimit)
+        case .updateDowntimeLimit: await attempt { try await self.transfer.allow(blackout: self.rules.ladder.qemuDowntimeLimit) }
         case .throttleEarlier:
             account.note = "The guest changes memory faster than the link can transfer it. Throttling its vCPUs."
             await attempt { try await self.transfer.throttleEarlier() }
@@ -323,9 +326,10 @@ package actor SourceRunner {
             transfer.trackedDisks = ready.trackedDisks ?? []
             // The setup resets the capabilities, so it must finish before multifd is enabled.
             let prepared = await setup
-            let way = try await transfer.open(ready, at: order.destination, for: local, sender: relay)
+            let opened = try await transfer.open(ready, for: order, from: local.process.folder, sender: relay)
             sender = nil
-            transfer.way = prepared.map { way }
+            transfer.stream = opened.relay
+            transfer.way = prepared.map { opened.way }
             tell(.destinationReady)
         } catch is CancellationError {
         } catch let error as APIError {
@@ -337,8 +341,7 @@ package actor SourceRunner {
 
     private func startSender(isMultifd: Bool) async throws -> SendingRelay {
         if let sender { return sender }
-        let started = try await tools.streams.startSender(
-            of: id, from: local.process.folder, to: order.destination.rawValue, isMultifd: isMultifd)
+        let started = try await transfer.startSender(for: order, from: local.process.folder, isMultifd: isMultifd)
         sender = started
         return started
     }

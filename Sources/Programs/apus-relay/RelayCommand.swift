@@ -24,6 +24,8 @@ struct RelayCommand: ParsableCommand {
     @Option(help: "Deliver the received memory to this socket of the destination VM.") var deliverTo: String?
 
     @Option(help: "The number of parallel connections.") var connections = 1
+    @Flag(help: "Send the memory of a VM, with compression and the bandwidth limit of apusd.") var memory = false
+    @Flag(help: "Do not compress the memory.") var noCompression = false
 
     func validate() throws {
         guard (sendTo != nil) == (port != nil), [sendTo != nil, sendOnRequest, deliverTo != nil].count(where: \.self) == 1 else {
@@ -37,8 +39,9 @@ struct RelayCommand: ParsableCommand {
     func run() throws {
         var way = deliverTo.map(MemoryRelay.Way.receive) ?? .sendOnRequest
         if let sendTo, let port { way = .send(address: sendTo, port: port) }
-        let relay = MemoryRelay(
+        var relay = MemoryRelay(
             way: way, peer: peer, migration: migration, identityFolder: identity, user: user, group: group, connections: connections)
+        if memory { relay.content = .memory(allowsCompression: !noCompression) }
         // OpenSSL writes to sockets whose other end may be gone.
         signal(SIGPIPE, SIG_IGN)
         let report = try relay.run(listener: STDIN_FILENO)

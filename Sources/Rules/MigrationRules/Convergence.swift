@@ -5,6 +5,12 @@ import ClusterModel
 public struct ConvergenceLadder: Hashable, Sendable {
     /// The pause QEMU may cause now. It begins low, so that a quiet guest gets a short pause, and rises when passes do not help.
     public private(set) var allowedBlackout: Duration
+    /// The downtime limit to set in QEMU, which ensures ``allowedBlackout`` even if the last pass does not compress.
+    ///
+    /// QEMU switches over when it can send the rest within this limit at its recent throughput, which it measures before compression.
+    public var qemuDowntimeLimit: Duration { .milliseconds(max(Int((allowedBlackout.milliseconds * compression.share).rounded()), 1)) }
+    private var appliedDowntimeLimit: Duration
+    private var compression = CompressionMeter()
     private let limit: Duration
     private let autoConverge: Bool
     private let postCopy: Bool
@@ -19,7 +25,10 @@ public struct ConvergenceLadder: Hashable, Sendable {
     private(set) var postCopyStarted = false
 
     public enum Step: Hashable, Sendable {
+        /// Report this new allowance, and apply ``ConvergenceLadder/qemuDowntimeLimit``.
         case allowBlackout(Duration)
+        /// Apply ``ConvergenceLadder/qemuDowntimeLimit``, because the compression has changed.
+        case updateDowntimeLimit
         /// Slow the vCPUs as soon as they change more than half of what the link carries.
         case throttleEarlier
         case startPostCopy
@@ -36,14 +45,28 @@ public struct ConvergenceLadder: Hashable, Sendable {
     public init(order: MigrationOrder) {
         limit = .milliseconds(order.maxBlackoutMilliseconds)
         allowedBlackout = min(Self.firstAllowance, limit)
+        appliedDowntimeLimit = allowedBlackout
         autoConverge = order.autoConverge
         postCopy = order.postCopy
     }
 
-    /// Decides at the end of each pass.
+    /// Returns what to change after a sample of the transfer.
     ///
-    /// - Parameter bytesPerSecond: What the link carried lately.
+    /// - Parameter bytesPerSecond: The recent throughput before compression.
     public mutating func step(_ statistics: TransferStatistics, bytesPerSecond: UInt64) -> Step? {
+        compression.note(statistics.stream)
+        let step =
+            climb(statistics, bytesPerSecond: bytesPerSecond) ?? (qemuDowntimeLimit == appliedDowntimeLimit ? nil : .updateDowntimeLimit)
+        switch step {
+        case .allowBlackout, .updateDowntimeLimit: appliedDowntimeLimit = qemuDowntimeLimit
+        default: break
+        }
+        return step
+    }
+
+    /// Decides at the end of each pass.
+    private mutating func climb(_ statistics: TransferStatistics, bytesPerSecond: UInt64) -> Step? {
+        let linkBytesPerSecond = Double(bytesPerSecond) * compression.share
         // Several short passes can end between two samples.
         let passes = UInt64(max(statistics.pass - sampledPass, 1))
         sampledPass = statistics.pass
@@ -67,9 +90,9 @@ public struct ConvergenceLadder: Hashable, Sendable {
         if allowedBlackout < limit {
             if isShrinking { return nil }
             // When the whole of the limit does not suffice, a little more than before will not.
-            let isFar = Double(statistics.remainingBytes) > Double(bytesPerSecond) * limit.seconds
+            let isFar = Double(statistics.remainingBytes) > linkBytesPerSecond * limit.seconds
             // Each limit that is too low costs a whole pass, so skip those below half of the time that the remaining memory needs.
-            let half = Duration.milliseconds(statistics.remainingBytes / max(bytesPerSecond / 500, 1))
+            let half = Duration.milliseconds(statistics.remainingBytes / max(UInt64(linkBytesPerSecond / 500), 1))
             allowedBlackout = isFar ? limit : min(max(allowedBlackout * 2, half), limit)
             return .allowBlackout(allowedBlackout)
         }

@@ -15,7 +15,8 @@ public struct MigrationQueue: Hashable, Sendable {
     private static let significantBytesPerSecond: UInt64 = 125_000_000
 
     private struct Transfer: Hashable, Sendable {
-        var meter = ThroughputMeter()
+        /// Before and after compression.
+        var meter = ThroughputMeter(), linkMeter = ThroughputMeter()
         var admittedAt: Duration?
         var startedAt: Duration?
         var bytesPerSecond: UInt64 = 0
@@ -74,11 +75,13 @@ public struct MigrationQueue: Hashable, Sendable {
         if progress.phase == .transferring, progress.transferredBytes > 0 {
             let startedAt = transfer.startedAt ?? now
             transfer.startedAt = startedAt
-            transfer.meter.note(bytes: progress.transferredBytes, at: now)
+            let sentMemory = progress.uncompressedBytes ?? progress.transferredBytes
+            transfer.meter.note(bytes: sentMemory, at: now)
+            transfer.linkMeter.note(bytes: progress.transferredBytes, at: now)
             let rate = transfer.meter.bytesPerSecond
             // The first bytes only fill the socket buffers.
-            if now - startedAt > ThroughputMeter.window { transfer.bytesPerSecond = rate }
-            let unsent = progress.pass > 1 ? UInt64.max : usedBytes - min(progress.transferredBytes, usedBytes)
+            if now - startedAt > ThroughputMeter.window { transfer.bytesPerSecond = transfer.linkMeter.bytesPerSecond }
+            let unsent = progress.pass > 1 ? UInt64.max : usedBytes - min(sentMemory, usedBytes)
             // The next preparation competes with this transfer for the CPU, and a late start costs more than an early one.
             let lead = min((startedAt - admittedAt) * 2 + .seconds(2), .seconds(10))
             let gain = Double(rate) - Double(progress.dirtyBytesPerSecond)

@@ -19,20 +19,22 @@ public let switchoverOverhead = Duration.milliseconds(40)
 ///
 /// - Parameters:
 ///   - memoryBytes: Memory that holds something and must cross the link once.
+///   - compressedBytes: The size of that memory on the link. Later passes count as uncompressed, because their pages are unknown.
 ///   - dirtyBytesPerSecond: How fast the guest changes memory. It is taken as constant and never dirties more than `memoryBytes`.
 ///   - linkBytesPerSecond: Throughput of the link after the bandwidth cap.
 ///   - order: Kind and allowed blackout.
 public func predictMigration(
-    memoryBytes: UInt64, dirtyBytesPerSecond: UInt64, linkBytesPerSecond: UInt64, order: MigrationOrder
+    memoryBytes: UInt64, compressedBytes: UInt64? = nil, dirtyBytesPerSecond: UInt64, linkBytesPerSecond: UInt64, order: MigrationOrder
 ) -> MigrationPrediction {
     let link = max(Double(linkBytesPerSecond), 1)
-    let firstPass = time(toSend: Double(memoryBytes), at: link)
+    let firstPass = time(toSend: Double(compressedBytes ?? memoryBytes), at: link)
     let speed = "the link transfers \(mebibytes(linkBytesPerSecond)) MiB/s"
     if order.kind == .quick {
         let blackout = firstPass + switchoverOverhead
         return MigrationPrediction(
             willConverge: true, passes: 1, total: blackout, blackout: blackout,
-            explanation: "Quick migration sends \(mebibytes(memoryBytes)) MiB while \(order.vm) is paused, and \(speed).")
+            explanation: "Quick migration sends \(mebibytes(compressedBytes ?? memoryBytes)) MiB while \(order.vm) is paused, "
+                + "and \(speed).")
     }
 
     let allowed = Duration.milliseconds(order.maxBlackoutMilliseconds)
@@ -41,7 +43,7 @@ public func predictMigration(
     var elapsed = Duration.zero
     var passes = 0
     while passes < 50 {
-        let passTime = time(toSend: toSend, at: link)
+        let passTime = passes == 0 ? firstPass : time(toSend: toSend, at: link)
         passes += 1
         elapsed += passTime
         let left = min(dirty * passTime.seconds, Double(memoryBytes))

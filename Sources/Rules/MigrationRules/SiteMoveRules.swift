@@ -66,8 +66,8 @@ public enum SiteMoveRules {
 
     /// Adds the disks and the handover to the prediction for the memory. An offline move has no memory to send.
     public static func predict(
-        _ order: MigrationOrder, diskBytes: UInt64, diskLimit: UInt64?, memoryBytes: UInt64, dirtyBytesPerSecond: UInt64,
-        linkBytesPerSecond link: UInt64
+        _ order: MigrationOrder, diskBytes: UInt64, diskLimit: UInt64?, memoryBytes: UInt64, compressedBytes: UInt64? = nil,
+        dirtyBytesPerSecond: UInt64, linkBytesPerSecond link: UInt64
     ) -> MigrationPrediction {
         let diskTime = Duration.seconds(min(Double(diskBytes) / Double(max(min(link, diskLimit ?? .max), 1)), 1e8))
         let disks = "Up to \(mebibytes(diskBytes)) MiB of disk data are sent first."
@@ -77,7 +77,7 @@ public enum SiteMoveRules {
                 explanation: "\(disks) The estimate excludes the time that a running guest needs to shut down and to boot.")
         }
         var prediction = predictMigration(
-            memoryBytes: memoryBytes, dirtyBytesPerSecond: dirtyBytesPerSecond,
+            memoryBytes: memoryBytes, compressedBytes: compressedBytes, dirtyBytesPerSecond: dirtyBytesPerSecond,
             linkBytesPerSecond: min(link, (order.bandwidthBitsPerSecond ?? .max) / 8), order: order)
         prediction.total += diskTime + handoverTime
         prediction.blackout += handoverTime

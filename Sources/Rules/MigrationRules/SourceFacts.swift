@@ -66,6 +66,8 @@ public enum SourceEffect: Hashable, Sendable {
     case borrowDisks(epoch: UInt64)
     case startTransfer
     case allowBlackout(Duration)
+    /// Set ``ConvergenceLadder/qemuDowntimeLimit`` in QEMU.
+    case updateDowntimeLimit
     case throttleEarlier
     case startPostCopy
     case continueSwitchover

@@ -239,6 +239,7 @@ public struct SourceMigration: Hashable, Sendable {
         guard order.kind == .live, givenUp == nil else { return [] }
         switch ladder.step(statistics, bytesPerSecond: meter.bytesPerSecond) {
         case .allowBlackout(let blackout): return [.allowBlackout(blackout)]
+        case .updateDowntimeLimit: return [.updateDowntimeLimit]
         case .throttleEarlier: return [.throttleEarlier]
         case .startPostCopy: return [.startPostCopy]
         case .giveUp:

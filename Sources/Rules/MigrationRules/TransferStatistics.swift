@@ -1,8 +1,13 @@
+import ClusterModel
+
 /// What QEMU says about a transfer at one moment (`query-migrate`).
 public struct TransferStatistics: Hashable, Sendable {
     /// Guest memory in bytes.
     public var totalBytes: UInt64
+    /// What QEMU has written to its stream.
     public var transferredBytes: UInt64
+    /// What has left the node, before and after compression; nil if the stream does not cross a link.
+    public var stream: StreamBytes?
     public var remainingBytes: UInt64
     /// Guest memory that was sent, zeros included; nil where that is not known.
     public var sentBytes: UInt64?
@@ -16,6 +21,15 @@ public struct TransferStatistics: Hashable, Sendable {
     public var throttlePercent: Int
     /// Grows only when memory is sent. ``transferredBytes`` also counts the empty sections of a transfer that is stuck.
     public var progressBytes: UInt64 { sentBytes ?? transferredBytes }
+    /// The size of ``transferredBytes`` on the link. Bytes that the stream has not reported yet count as uncompressed.
+    public var linkBytes: UInt64 {
+        transferredBytes - min(stream.map { $0.uncompressed - min($0.sent, $0.uncompressed) } ?? 0, transferredBytes)
+    }
+
+    /// Returns the bytes that have left the node. From the switchover on, that is all that QEMU has written, through whichever relay.
+    public func sentSoFar(in phase: MigrationPhase) -> StreamBytes {
+        (phase == .transferring ? stream : nil) ?? StreamBytes(uncompressed: transferredBytes, sent: linkBytes)
+    }
 
     public init(
         totalBytes: UInt64, transferredBytes: UInt64, remainingBytes: UInt64, pass: Int, dirtyBytesPerSecond: UInt64,
@@ -29,6 +43,17 @@ public struct TransferStatistics: Hashable, Sendable {
         self.dirtyBytesPerSecond = dirtyBytesPerSecond
         self.throttlePercent = throttlePercent
     }
+}
+
+/// The totals of a memory stream.
+public struct StreamBytes: Hashable, Sendable {
+    /// Before compression.
+    public var uncompressed: UInt64
+    /// On the link.
+    public var sent: UInt64
+
+    /// Creates the totals.
+    public init(uncompressed: UInt64, sent: UInt64) { (self.uncompressed, self.sent) = (uncompressed, sent) }
 }
 
 /// Link throughput from successive looks at a transfer.

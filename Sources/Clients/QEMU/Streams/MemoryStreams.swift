@@ -55,7 +55,8 @@ public struct MemoryStreams: Sendable {
 
     /// Starts the sending relay before the address of the other relay is known. See ``send(_:of:from:to:at:port:isMultifd:)``.
     public func startSender(
-        _ cargo: RelayCargo = .memory, of migration: UUID, from folder: MachineFolder, to destination: String, isMultifd: Bool = false
+        _ cargo: RelayCargo = .memory, of migration: UUID, from folder: MachineFolder, to destination: String, isMultifd: Bool = false,
+        allowsCompression: Bool = true
     ) async throws(MachineProcessError) -> SendingRelay {
         if let sender = Self.simulatedSender { return try sender.start(in: folder) }
         await Self.end(cargo, in: folder)
@@ -69,8 +70,9 @@ public struct MemoryStreams: Sendable {
                 throw .file(path: socket, operation: "changing its owner to \(user.name)", errno: errno)
             }
             let count = cargo == .memory && !isMultifd ? connections : 1
-            let (program, relay) = try start(
-                ["--send-on-request", "--connections", "\(count)"], listener, cargo, migration, with: destination, in: folder)
+            var arguments = ["--send-on-request", "--connections", "\(count)"]
+            if cargo == .memory { arguments += allowsCompression ? ["--memory"] : ["--memory", "--no-compression"] }
+            let (program, relay) = try start(arguments, listener, cargo, migration, with: destination, in: folder)
             return SendingRelay(
                 isMultifd: isMultifd, socket: socket, control: control, program: program, process: relay, log: folder.relayLog(of: cargo))
         }

@@ -1,5 +1,7 @@
 import Executors
 import Glibc
+import StreamCompression
+import Synchronization
 import UnixSockets
 
 /// A sending relay that runs and waits for its destination.
@@ -17,6 +19,7 @@ public struct SendingRelay: Sendable {
     /// The connection of the node service to the relay.
     final class Connection: Sendable {
         let descriptor: Int32
+        let totals = Mutex(StreamTotals())
 
         init(to path: String) throws(MachineProcessError) {
             do { descriptor = try UnixSocket.open(path, isBlocking: false) } catch {
@@ -53,5 +56,26 @@ public struct SendingRelay: Sendable {
         // The relay closes the connection first, and then logs the reason and exits.
         _ = ProcessHandle(process)?.waitBlocking(milliseconds: 5_000)
         throw .endedAtStart(program: program, words: words())
+    }
+}
+
+/// Available after ``SendingRelay/connect(to:port:)``.
+extension SendingRelay: StreamControl {
+    public func limit(to bytesPerSecond: UInt64?) {
+        var message = bytesPerSecond.map { max($0, 1) } ?? 0
+        // This fails only if the relay has exited, and QEMU reports that as a failed transfer.
+        _ = send(control.descriptor, &message, MemoryLayout<UInt64>.size, Int32(MSG_NOSIGNAL))
+    }
+
+    /// The latest report of the relay, which is at most 20 ms old.
+    public var totals: StreamTotals {
+        control.totals.withLock { totals in
+            var report: [UInt64] = [0, 0]
+            while recv(control.descriptor, &report, 16, Int32(MSG_DONTWAIT)) == 16 {
+                // Two threads of the relay report, so the last report need not be the latest.
+                if report[0] > totals.uncompressedBytes { totals = StreamTotals(uncompressedBytes: report[0], sentBytes: report[1]) }
+            }
+            return totals
+        }
     }
 }

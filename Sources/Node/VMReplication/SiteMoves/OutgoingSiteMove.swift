@@ -142,9 +142,9 @@ struct OutgoingSiteMove: SitePart {
         let last = try await sender.withExclusiveCycles(offer.vm, node: control.order.destination) { cycles in
             try await catchUp(cycles)
             try await enter(memory == nil ? .exclusive : .copyingMemory)
-            try await SiteMoveMessage.offer(offer: offer).perform(on: channel, within: .seconds(120))
+            let reply = try await SiteMoveMessage.offer(offer: offer).perform(on: channel, within: .seconds(120))
             await tools.departures.pausePoint.wait(at: "site-prepared")
-            if let memory { return try await sendLive(memory, cycles, over: channel) }
+            if let memory { return try await sendLive(memory, cycles, over: channel, asBlocks: reply.acceptsBlocks == true) }
             if local != nil {
                 control.update { ($0.stoppedAt, $0.progress.note) = (.now, "Shutting down \(name).") }
                 try await vm.shutDownForSiteMove()
@@ -192,12 +192,14 @@ struct OutgoingSiteMove: SitePart {
     }
 
     private func sendLive(
-        _ memory: SiteMemoryTransfer, _ cycles: ReplicationCycles, over channel: SiteChannel
+        _ memory: SiteMemoryTransfer, _ cycles: ReplicationCycles, over channel: SiteChannel, asBlocks: Bool
     ) async throws -> CompletedCycle {
         let connector = SiteConnector(environment: environment)
         return try await connector.withChannel(to: move.site, service: .moveStream, target: .node(control.order.destination)) { stream in
+            var offer = offer
+            offer.sendsBlocks = asBlocks
             try await stream.send(offer)
-            return try await memory.sending(over: stream) {
+            return try await memory.sending(over: stream, asBlocks: asBlocks) {
                 try await withThrowingTaskGroup(of: Void.self) { group in
                     group.addTask { try await memory.waitForSwitchover() }
                     group.addTask { try await keepUp(cycles) }
@@ -239,6 +241,7 @@ struct OutgoingSiteMove: SitePart {
             transferredBytes: state.progress.transferredBytes + state.diskBytes,
             passes: max(state.progress.pass, 1), message: failure ?? "")
         record.requestedBy = control.requestedBy
+        record.uncompressedBytes = state.progress.uncompressedBytes.map { $0 + state.diskBytes }
         if let downtime = state.downtime {
             (record.outcome, record.owner, record.isRunning) = (.completed, control.order.destination, local != nil)
             if local != nil { record.blackoutMilliseconds = downtime.milliseconds }

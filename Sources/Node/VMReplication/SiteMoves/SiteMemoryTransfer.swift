@@ -6,6 +6,7 @@ import MigrationRules
 import QEMU
 import QMP
 import SiteLink
+import StreamCompression
 import VMMigration
 import VMProcess
 
@@ -13,7 +14,8 @@ import VMProcess
 struct SiteMemoryTransfer: Sendable {
     private let local: LocalMachine
     private let control: SiteMoveControl
-    private let transfer: QEMUTransfer
+    private var transfer: QEMUTransfer
+    private let link = StreamLink()
     /// Longer than within a site, because TCP recovers slowly on a long link.
     private let stallLimit: Duration
 
@@ -21,10 +23,14 @@ struct SiteMemoryTransfer: Sendable {
         let timeouts = MigrationTimeouts(memoryBytes: UInt64(local.machine.definition.memoryMiB) << 20)
         (self.local, self.control, stallLimit) = (local, control, timeouts.stalled * 2)
         transfer = QEMUTransfer(monitor: local.monitor, streams: streams, migration: control.id, timeouts: timeouts)
+        transfer.stream = link
+        link.limit(to: control.order.bandwidthBitsPerSecond.map { $0 / 8 })
     }
 
     /// Starts the migration, and relays its stream while `body` runs.
-    func sending<Value: Sendable>(over channel: SiteChannel, _ body: @escaping @Sendable () async throws -> Value) async throws -> Value {
+    func sending<Value: Sendable>(
+        over channel: SiteChannel, asBlocks: Bool, _ body: @escaping @Sendable () async throws -> Value
+    ) async throws -> Value {
         try await transfer.prepare(
             order: control.order, allowedBlackout: ConvergenceLadder(order: control.order).allowedBlackout, cacheBytes: nil)
         try await local.monitor.execute(.migrateSetParameters(QMPMigrationParameters(tlsCredentials: "")))
@@ -33,7 +39,9 @@ struct SiteMemoryTransfer: Sendable {
         let socket = try await SiteMemoryStream.accept(from: local.process) { try await transfer.start(by: $0) }
         return try await race(body) {
             // The stream also ends after the device state. QEMU then reports whether it was complete.
-            do { try await SiteMemoryStream.relay(socket, channel) } catch  where control.state.progress.phase == .deviceState {}
+            do {
+                try await SiteMemoryStream.send(from: socket, to: channel, link: link, asBlocks: asBlocks)
+            } catch  where control.state.progress.phase == .deviceState {}
             return nil
         }
     }
@@ -47,13 +55,13 @@ struct SiteMemoryTransfer: Sendable {
         let hasStopped = try await poll(within: nil, every: .milliseconds(20)) {
             guard try await status() != .preSwitchover else { return true }
             guard nextSample <= .now, let statistics = await transfer.statistics() else { return false }
-            nextSample = .now + .milliseconds(100)
+            nextSample = .now + .milliseconds(50)
             if statistics.progressBytes > progressBytes { (progressAt, progressBytes) = (.now, statistics.progressBytes) }
             guard progressAt.duration(to: .now) < stallLimit else { throw stalled }
             meter.note(bytes: statistics.transferredBytes, at: began.duration(to: .now))
             report(statistics, bytesPerSecond: meter.bytesPerSecond)
             switch ladder.step(statistics, bytesPerSecond: meter.bytesPerSecond) {
-            case .allowBlackout(let blackout): try await transfer.allow(blackout: blackout)
+            case .allowBlackout, .updateDowntimeLimit: try await transfer.allow(blackout: ladder.qemuDowntimeLimit)
             case .throttleEarlier: try await transfer.throttleEarlier()
             case .giveUp, .startPostCopy:
                 throw APIError(
@@ -65,6 +73,7 @@ struct SiteMemoryTransfer: Sendable {
             return false
         }
         guard hasStopped else { throw CancellationError() }
+        link.limit(to: nil)
         control.update { ($0.progress.phase, $0.stoppedAt, $0.deadline) = (.preSwitchover, .now, .now + SiteMoveRules.finalCycleTimeout) }
         try await local.requireSavableDevices()
     }
@@ -96,10 +105,12 @@ struct SiteMemoryTransfer: Sendable {
 
     private func report(_ statistics: TransferStatistics, bytesPerSecond: UInt64) {
         control.update {
+            let sent = statistics.sentSoFar(in: $0.progress.phase)
             $0.progress = MigrationProgress(
                 phase: $0.progress.phase, pass: statistics.pass, totalBytes: statistics.totalBytes,
-                transferredBytes: statistics.transferredBytes, remainingBytes: statistics.remainingBytes, bytesPerSecond: bytesPerSecond,
-                dirtyBytesPerSecond: statistics.dirtyBytesPerSecond, throttlePercent: statistics.throttlePercent)
+                transferredBytes: sent.sent, remainingBytes: statistics.remainingBytes, bytesPerSecond: bytesPerSecond,
+                dirtyBytesPerSecond: statistics.dirtyBytesPerSecond, throttlePercent: statistics.throttlePercent,
+                uncompressedBytes: sent.uncompressed)
         }
     }
 }

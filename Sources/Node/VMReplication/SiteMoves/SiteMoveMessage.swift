@@ -57,15 +57,21 @@ struct SiteMoveOffer: Codable, Sendable {
     var startedAt: Date?
     /// See ``SiteHandover/generationID``.
     var generationID: UUID?
+    /// On the `.moveStream` service: whether each message is a block with a header; nil from release 0.5.0.
+    var sendsBlocks: Bool?
 }
 
 /// The reply to a request that succeeded and has no result.
-struct SiteMoveAcknowledgement: Codable, Sendable {}
+struct SiteMoveAcknowledgement: Codable, Sendable {
+    /// Whether the node can receive compressed memory; nil from release 0.5.0.
+    var acceptsBlocks: Bool? = true
+}
 
 extension SiteMoveMessage {
     /// Sends the request and waits until the destination has executed it.
-    func perform(on channel: SiteChannel, within timeout: Duration = .seconds(20)) async throws {
+    @discardableResult
+    func perform(on channel: SiteChannel, within timeout: Duration = .seconds(20)) async throws -> SiteMoveAcknowledgement {
         try await channel.send(self)
-        _ = try await channel.receive(SiteMoveAcknowledgement.self, within: timeout)
+        return try await channel.receive(SiteMoveAcknowledgement.self, within: timeout)
     }
 }

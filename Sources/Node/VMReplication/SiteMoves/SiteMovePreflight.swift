@@ -85,14 +85,17 @@ struct SiteMovePreflight: Sendable {
         guard refusals.isEmpty else { return plan }
         let unaccepted = Requester.consent.unaccepted(among: losses)
         plan.warnings = warnings + (unaccepted.isEmpty ? [] : ["The move requires \(unaccepted.acceptanceOption)."])
+        plan.linkBytesPerSecond = try await measureLink(SiteConnector(environment: vm.environment))
         if guest != nil, let local = vm.local {
             plan.memoryBytes = local.touchedBytes
             plan.dirtyBytesPerSecond = try await local.dirtyBytesPerSecond()
+            let link = min(plan.linkBytesPerSecond, (order.bandwidthBitsPerSecond ?? .max) / 8)
+            plan.compressedBytes = try await local.compressedBytes(for: order, linkBytesPerSecond: link)
         }
-        plan.linkBytesPerSecond = try await measureLink(SiteConnector(environment: vm.environment))
         let prediction = SiteMoveRules.predict(
             order, diskBytes: try await unsentBytes(vm, sender), diskLimit: entry.replication?.settings.bytesPerSecond,
-            memoryBytes: plan.memoryBytes, dirtyBytesPerSecond: plan.dirtyBytesPerSecond, linkBytesPerSecond: plan.linkBytesPerSecond)
+            memoryBytes: plan.memoryBytes, compressedBytes: plan.compressedBytes, dirtyBytesPerSecond: plan.dirtyBytesPerSecond,
+            linkBytesPerSecond: plan.linkBytesPerSecond)
         (plan.willConverge, plan.predictedTotalMilliseconds) = (prediction.willConverge, prediction.total.milliseconds)
         if guest != nil {
             (plan.predictedPasses, plan.predictedBlackoutMilliseconds) = (prediction.passes, prediction.blackout.milliseconds)

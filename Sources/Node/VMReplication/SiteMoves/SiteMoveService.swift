@@ -63,7 +63,8 @@ struct SiteMoveService: SitePart, OwnerRouting {
         guard let move = await vm.stored.siteMove, move.id == offer.id, move.isIncoming, let process = await vm.local?.process else {
             throw IncomingSiteMove.unexpected
         }
-        try await SiteMemoryStream.relay(ByteStream.connect(to: SiteMemoryStream.socket(of: process)), channel)
+        let qemu = try await ByteStream.connect(to: SiteMemoryStream.socket(of: process))
+        try await SiteMemoryStream.receive(from: channel, into: qemu, hasBlocks: offer.sendsBlocks == true)
         if process.hasEnded { throw error(.failed, "QEMU at the destination exited. \(process.lastWords())") }
     }
 

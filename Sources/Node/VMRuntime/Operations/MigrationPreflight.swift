@@ -54,16 +54,20 @@ package enum MigrationPreflight {
             var link = try await LinkTest.send(to: peer.openLinkTest())
             if let cap = order.bandwidthBitsPerSecond { link = min(link, cap / 8) }
             let memory = local.touchedBytes
-            let prediction = predictMigration(memoryBytes: memory, dirtyBytesPerSecond: dirty, linkBytesPerSecond: link, order: order)
+            let compressed = try await local.compressedBytes(for: order, linkBytesPerSecond: link)
+            let prediction = predictMigration(
+                memoryBytes: memory, compressedBytes: compressed, dirtyBytesPerSecond: dirty, linkBytesPerSecond: link, order: order)
             var notes = planNotes(for: local.machine.definition, movingTo: try await peer.facts())
             if order.kind != request.kind, let obstacle = local.liveMigrationObstacle {
                 notes.append("\(order.vm) \(obstacle), so it uses quick migration.")
             }
-            return MigrationPlan(
+            var plan = MigrationPlan(
                 order: order, source: vm.node, refusals: [], memoryBytes: memory, dirtyBytesPerSecond: dirty, linkBytesPerSecond: link,
                 predictedTotalMilliseconds: prediction.total.milliseconds,
                 predictedBlackoutMilliseconds: prediction.blackout.milliseconds, predictedPasses: prediction.passes,
                 willConverge: prediction.willConverge, summary: ([prediction.explanation] + notes).joined(separator: "\n"))
+            plan.compressedBytes = compressed
+            return plan
         } catch { throw vm.translate(error, while: "Planning the migration of \(order.vm)") }
     }
 

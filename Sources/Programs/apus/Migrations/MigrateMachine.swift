@@ -60,7 +60,12 @@ struct MigrateMachine: LossAcceptingCommand {
     @Flag(help: "Do not throttle the guest if the migration does not converge.") var noAutoConverge = false
     @Flag(
         inversion: .prefixedNo,
-        help: "Send only the changed parts of memory pages. (default: on for large guests that change memory quickly)")
+        help:
+            """
+            Also send only the changed parts of memory pages, or turn off all compression. (default: as the link and the guest's dirty \
+            rate require)
+            """
+    )
     var compression: Bool?
     @Flag(help: "Cancel the migration of this VM.") var cancel = false
     @Flag(help: "Start the migration without waiting for it to complete.") var detach = false

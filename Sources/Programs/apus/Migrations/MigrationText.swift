@@ -15,6 +15,7 @@ enum MigrationText {
         let head = Table.list([
             ("Migration", move),
             ("Memory to send", plan.order.isOffline == true ? nil : Units.bytes(plan.memoryBytes)),
+            ("After compression", plan.compressedBytes.map { "about \(Units.bytes($0))" }),
             ("Dirty rate", plan.order.isOffline == true ? nil : Units.rate(plan.dirtyBytesPerSecond)),
             ("Link speed", Units.rate(plan.linkBytesPerSecond)),
             ("Total", plan.predictedTotalMilliseconds.map { "about \(Units.milliseconds($0))" }),
@@ -45,9 +46,16 @@ enum MigrationText {
                 ("  Downtime", record.blackoutMilliseconds.map(Units.milliseconds)),
                 ("  Visible gap", record.visibleGapMilliseconds.map(Units.milliseconds)),
                 ("  Sent", record.transferredBytes > 0 ? "\(Units.bytes(record.transferredBytes)) in \(passes)" : nil),
+                ("  Uncompressed", uncompressedSize(of: record)),
                 ("  Frames forwarded", record.outcome == .completed && record.order.site == nil ? String(record.forwardedFrames) : nil),
                 ("  Owner", owner.map { "\($0)\(record.isRunning ? ", running" : ", not running")" } ?? "unknown"),
             ]) + (record.outcome == .completed && !record.message.isEmpty ? "\n\(record.message)" : "")
+    }
+
+    /// `1.4 GiB, 42% was sent`; nil if compression has saved nothing.
+    private static func uncompressedSize(of record: MigrationRecord) -> String? {
+        guard let bytes = record.uncompressedBytes, bytes > record.transferredBytes else { return nil }
+        return "\(Units.bytes(bytes)), \(Int((Double(record.transferredBytes) * 100 / Double(bytes)).rounded()))% was sent"
     }
 
     /// The part of the way, from 0 to 1, that the current pass has gone; nil while nothing is copied.

@@ -15,13 +15,14 @@ public struct MigrationOrder: Hashable, Sendable, Codable {
     public var kind: MigrationKind
     /// Maximum acceptable downtime (blackout) of the guest. A live migration does not switch over while it predicts more.
     public var maxBlackoutMilliseconds: Int
-    /// Bandwidth limit for the memory stream.
+    /// Bandwidth limit for the memory stream, after compression.
     public var bandwidthBitsPerSecond: UInt64?
     /// Throttle the vCPUs so that the memory copy converges.
     public var autoConverge: Bool
     /// Run the VM on the destination before all memory is transferred. If either node fails during that time, the memory is lost.
     public var postCopy: Bool
-    /// Send only the changed parts of each page. If absent, the guest's dirty rate decides. It needs additional memory on the source.
+    /// True also sends only the changed parts of each page, which needs memory on the source. False turns off all compression. If absent,
+    /// the link and the guest's dirty rate decide.
     public var compression: Bool?
     /// Site of the destination, for a move to another site. Only in replies.
     ///
@@ -29,6 +30,9 @@ public struct MigrationOrder: Hashable, Sendable, Codable {
     public var site: SiteName?
     /// The VM moves to another site without its memory. Only in replies.
     public var isOffline: Bool?
+
+    /// Whether the memory stream can be compressed.
+    public var allowsCompression: Bool { compression != false }
 
     /// The default of ``maxBlackoutMilliseconds``.
     public static let defaultDowntimeMilliseconds = 300
@@ -86,8 +90,10 @@ public struct MigrationProgress: Hashable, Sendable, Codable {
     public var totalBytes: UInt64
     /// Sent over the link so far, in bytes.
     public var transferredBytes: UInt64
+    /// The size of the sent data before compression, in bytes.
+    public var uncompressedBytes: UInt64?
     public var remainingBytes: UInt64
-    /// Link throughput over the last measuring interval.
+    /// Throughput over the last measuring interval, before compression.
     public var bytesPerSecond: UInt64
     /// How fast the guest changes memory, as QEMU measured at the end of the last pass.
     public var dirtyBytesPerSecond: UInt64
@@ -102,12 +108,13 @@ public struct MigrationProgress: Hashable, Sendable, Codable {
     public init(
         phase: MigrationPhase, pass: Int = 0, totalBytes: UInt64 = 0, transferredBytes: UInt64 = 0, remainingBytes: UInt64 = 0,
         bytesPerSecond: UInt64 = 0, dirtyBytesPerSecond: UInt64 = 0, predictedBlackoutMilliseconds: Double? = nil,
-        throttlePercent: Int = 0, elapsedMilliseconds: Double = 0, note: String? = nil
+        throttlePercent: Int = 0, elapsedMilliseconds: Double = 0, note: String? = nil, uncompressedBytes: UInt64? = nil
     ) {
         self.phase = phase
         self.pass = pass
         self.totalBytes = totalBytes
         self.transferredBytes = transferredBytes
+        self.uncompressedBytes = uncompressedBytes
         self.remainingBytes = remainingBytes
         self.bytesPerSecond = bytesPerSecond
         self.dirtyBytesPerSecond = dirtyBytesPerSecond

@@ -18,7 +18,10 @@ public struct MigrationRecord: Hashable, Sendable, Codable {
     /// Longest interruption that a network peer observed: from the last frame on the source to the first on the destination. Absent if the
     /// guest sent no frames.
     public var visibleGapMilliseconds: Double?
+    /// Sent over the link, in bytes.
     public var transferredBytes: UInt64
+    /// The size of the sent data before compression, in bytes.
+    public var uncompressedBytes: UInt64?
     public var passes: Int
     /// Number of frames that reached the source after the guest was paused, and were forwarded to the destination.
     public var forwardedFrames: Int
@@ -72,6 +75,8 @@ public struct MigrationPlan: Hashable, Sendable, Codable {
     public var dirtyBytesPerSecond: UInt64
     /// Measured by sending data to the destination over the migration network, after the bandwidth cap.
     public var linkBytesPerSecond: UInt64
+    /// Expected size of the memory in use on the link, from a compressed sample. Absent if compression would not help.
+    public var compressedBytes: UInt64?
     public var predictedTotalMilliseconds: Double?
     public var predictedBlackoutMilliseconds: Double?
     public var predictedPasses: Int?

@@ -10,7 +10,7 @@ extension Bench {
 
     /// Drains a node of eight idle VMs over a limited link, back and forth.
     ///
-    /// The peer is the time in which one TCP connection on that link would carry the bytes that QEMU sent.
+    /// The peer is the time in which one TCP connection on that link would carry the bytes that QEMU sent, without compression.
     func drain(_ benchmark: Benchmark) async throws -> [Row] {
         let names = try (1...8).map { try VMName("idle\($0)") }
         var sampler = PairSampler<DrainSample, Double>(benchmark.rawValue, progress: progress) {
@@ -64,7 +64,7 @@ extension Bench {
         try await client.awaitEnd(of: try await client.call(Endpoints.resumeNode, node, body: ResumeNodeRequest(failback: false)))
         for name in names { try await apus.waitUntilReleased(name.rawValue, by: route.source) }
         route = route.reversed
-        return DrainSample(seconds: seconds, bytes: records.reduce(0) { $0 + $1.transferredBytes }, cpuPercent: cpuPercent)
+        return DrainSample(seconds: seconds, bytes: records.compactMap(\.uncompressedBytes).reduce(0, +), cpuPercent: cpuPercent)
     }
 
     private func bootIdle(_ name: VMName, number: Int) async throws {
