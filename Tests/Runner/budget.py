@@ -21,7 +21,7 @@ RELEASE_HEADER = (
     "# The other steps of `make qualify` and `make soak` on two cores: tests, seconds, CPU seconds and name.\n"
     "# `make qualify-report RECORD=1` writes this file, and replaces each row marked as an estimate with a measurement.\n")
 ESTIMATE = "estimate"
-# The times of a host that needs more than this multiple of the recorded CPU time do not become records.
+# The times of a host that needs more than this multiple of the recorded CPU time can only lower a record.
 RECORDING_SLOWDOWN = 1.5
 
 
@@ -113,17 +113,19 @@ class ReleaseBudget:
             if step.name not in self.rows or step.name in self.estimates or step.has_lab and self.rows[step.name][0] != len(step.tests)]
 
     def record(self, results: dict[str, Result]) -> None:
-        """Stores the costs of the steps that passed, unless their host was slow.
+        """Stores the costs of the steps that passed.
 
-        The record of a build only grows, because the result can be an incremental one.
+        The time of a slow host is an upper bound, so it can only lower a record. The record of a build only grows, because the
+        result can be an incremental one.
         """
         lines = []
         for step in sorted((step for step in self.plan.all_steps if "standard" not in step.sets), key=lambda step: step.name):
-            if (result := results.get(step.name)) and result.verdict == "passed" and result.slowdown <= RECORDING_SLOWDOWN:
-                is_faster_build = step.resumable and step.name in self.rows and result.seconds < self.rows[step.name][1].seconds
-                if not is_faster_build:
-                    self.rows[step.name] = len(step.tests), Cost(result.seconds, result.cpu)
-                self.estimates.discard(step.name)
+            if (result := results.get(step.name)) and result.verdict == "passed":
+                is_faster = step.name in self.rows and result.seconds < self.rows[step.name][1].seconds
+                if result.slowdown <= RECORDING_SLOWDOWN or is_faster and not step.resumable:
+                    if not (is_faster and step.resumable):
+                        self.rows[step.name] = len(step.tests), Cost(result.seconds, result.cpu)
+                    self.estimates.discard(step.name)
             if step.name in self.rows:
                 lines.append(format_row(step.name, *self.rows[step.name], step.name in self.estimates))
         replace_file(self.root / RELEASE_COSTS, RELEASE_HEADER + "".join(lines))

@@ -106,6 +106,12 @@ class PlanTests(RepositoryTests):
             limits.record({HOST: Result("passed", seconds=minutes * 60), LAB: Result("failed", seconds=9999)})
             self.assertEqual(len(budget.ReleaseBudget(self.root, self.plan()).excess()), problems)
 
+    def test_a_slow_host_can_only_lower_a_record(self) -> None:
+        limits = budget.ReleaseBudget(self.root, self.plan())
+        for seconds, minutes in (1200, 10), (300, 5):
+            limits.record({HOST: Result("passed", seconds=seconds, slowdown=3)})
+            self.assertEqual(limits.minutes()["hosts"], minutes)
+
     def test_an_incremental_build_does_not_lower_its_record(self) -> None:
         results = {BUILDS[0]: Result("passed", seconds=5), BUILDS[1]: Result("passed", seconds=1800)}
         budget.ReleaseBudget(self.root, self.plan()).record(results)
@@ -222,7 +228,7 @@ class RunTests(RepositoryTests):
         self.assertEqual(self.piece(), [BUILDS[1], HOST, LAB])
         self.assertTrue(self.is_qualified())
 
-    def test_a_slow_host_gets_longer_limits_and_sets_no_records(self) -> None:
+    def test_a_slow_host_gets_longer_limits_and_records_no_build(self) -> None:
         with mock.patch("budget.slowdown", return_value=3):
             self.piece()
         self.assertEqual((self.limits[HOST], self.limits[BUILDS[1]]), (3 * 1200, 3 * 3600))
@@ -230,7 +236,7 @@ class RunTests(RepositoryTests):
         self.assertFalse(self.is_qualified())
         self.assertIn("up to 3 times slower", self.output.getvalue())
         limits = budget.ReleaseBudget(self.root, self.plan())
-        self.assertEqual((limits.minutes()["hosts"], limits.unmeasured()), (10, [BUILDS[1]]))
+        self.assertEqual(limits.unmeasured(), [BUILDS[1]])
 
     def test_a_plan_over_the_budget_fails(self) -> None:
         (self.root / RELEASE_COSTS).write_text(FILES[RELEASE_COSTS].replace("600 1 hosts", "60000 1 hosts"))
