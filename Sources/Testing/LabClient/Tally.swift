@@ -37,7 +37,8 @@ struct Tally {
 
     func summary(_ gaps: GapSummary) -> TallySummary {
         TallySummary(
-            sent: sent, answered: answered, lost: unanswered, lostAtEnd: pending, late: late,
+            sent: sent, answered: answered, lost: unanswered,
+            firstLost: Array(answers.indices.lazy.filter { answers[$0] == 0 }.prefix(8)), lostAtEnd: pending, late: late,
             duplicated: duplicated, reordered: reordered,
             roundTripMaxMs: (Double(roundTripMaxNanoseconds) / 1e4).rounded() / 100, gapMaxMs: gaps.gapMaxMs, gap2Ms: gaps.gap2Ms,
             gapMedianMs: gaps.gapMedianMs)
@@ -48,6 +49,8 @@ struct TallySummary: Encodable {
     var sent: Int
     var answered: Int
     var lost: Int
+    /// The numbers of the first lost requests, which a packet capture shows.
+    var firstLost: [Int]
     /// The lost requests after the last one that was answered. The guest may still have them queued.
     var lostAtEnd: Int
     /// The replies that took longer than a second.

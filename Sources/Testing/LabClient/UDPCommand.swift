@@ -6,8 +6,8 @@ struct UDPCommand: ParsableCommand {
         commandName: "udp",
         abstract: "Send numbered datagrams to the UDP echo service of a VM at a constant rate.",
         discussion: """
-            Prints {"sent", "answered", "lost", "lostAtEnd", "late", "duplicated", "reordered", "roundTripMaxMs", "gapMaxMs", "gap2Ms",
-            "gapMedianMs", "sendErrors"}. Datagrams are not retransmitted, so a loss in either direction counts.
+            Prints {"sent", "answered", "lost", "firstLost", "lostAtEnd", "late", "duplicated", "reordered", "roundTripMaxMs", "gapMaxMs",
+            "gap2Ms", "gapMedianMs", "sendErrors"}. Datagrams are not retransmitted, so a loss in either direction counts.
             """)
 
     @Argument(help: "IPv4 or IPv6 address.") var address: String

@@ -9,6 +9,7 @@ struct CounterReport: Decodable, Sendable {
     var sent: Int
     var answered: Int
     var lost: Int
+    var firstLost: [Int]
     /// For failure messages: many late replies show that the guest cannot keep up with the requests.
     var late: Int
     var lostAtEnd: Int
