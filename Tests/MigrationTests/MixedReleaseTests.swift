@@ -4,6 +4,7 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import QMP
 import Testing
 import Validation
 
@@ -49,6 +50,9 @@ struct MixedReleaseTests {
             let record = try await stage.machine.migrate(to: destination)
             #expect(record.outcome == .completed, "\(record)")
         }
+        // Only n2 has QEMU 10. The running guest gains and loses the I/O thread.
+        let objects = try await stage.machine.execute(.qomList("/objects"), on: destination)
+        #expect(objects.contains { $0.type == "child<iothread>" } == (destination == Stage.n2))
     }
 
     /// Of 500 datagrams a second none is lost meanwhile, and no connection breaks.

@@ -32,6 +32,24 @@ struct DiskBusTests {
         #expect(device.deviceOptions.contains(#""werror":"stop","rerror":"stop""#))
     }
 
+    @Test("Only VirtIO disks get the I/O thread, and none during a live restore", arguments: [DiskBus.virtio, .virtioSCSI, .pvscsi, .sata])
+    func ioThread(bus: DiskBus) throws {
+        var definition = Sample.definition(machineType: "pc-q35-7.2")
+        (definition.disks[0].effectiveBus, definition.disks[0].isThin) = (bus, true)
+        var settings = Sample.settings(for: definition)
+        func users() throws -> Int {
+            let arguments = try QEMUCommandLine(definition, layout: .paravirtual, on: settings).arguments
+            #expect(
+                arguments.contains { $0.contains(#""qom-type":"iothread""#) } == (settings.supportsIOThread && settings.origins.isEmpty))
+            return arguments.count { $0.contains(#""iothread":"#) }
+        }
+        #expect(try users() == 0)
+        settings.supportsIOThread = true
+        #expect(try users() == (bus == .virtio || bus == .virtioSCSI ? 1 : 0))
+        settings.origins[definition.disks[0].name] = "/run/origin.sock"
+        #expect(try users() == 0)
+    }
+
     @Test("QEMU builds and limits 16 disks on mixed buses, with a CD-ROM drive and a seed", arguments: ["bridge", "root-ports", "i440fx"])
     func mixedBuses(layout: String) async throws {
         let bed = try await TestBed()

@@ -26,7 +26,7 @@ extension LocalMachine {
             guard let attachment = attachments[definition.disks[index].name] else {
                 throw CommandLineError.noAttachment(machine.name, disk: definition.disks[index].name)
             }
-            return MachineDevice(disk: index, of: definition, attachment, layout: process.layout)
+            return MachineDevice(disk: index, of: definition, attachment, layout: process.layout, hasIOThread: process.hasIOThread)
         }
         let interfaces = try definition.interfaces.indices.map { index in
             guard let tap = taps[definition.interfaces[index].name] else {

@@ -107,6 +107,7 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
                 taps: Dictionary(zip(definition.interfaces.map(\.name), taps.map(\.name))) { $1 }, seed: await seed(of: definition)?.image,
                 kernelNetworkFeatures: host.kernelNetworkFeatures, isIncoming: launch.isIncoming)
             settings.vhostNet = host.hypervisor.vhostNet
+            settings.supportsIOThread = IOThread.isSupported(byQEMU: host.qemuVersion)
             if definition.isFaultTolerant == true {
                 try await CheckpointWiring(definition, in: folder, attachments: attachments, taps: settings.taps)
                     .start(for: user, isStandby: launch.isCheckpointStandby, redirecting: &settings)

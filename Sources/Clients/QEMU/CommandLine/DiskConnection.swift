@@ -18,13 +18,14 @@ struct DiskConnection {
     private let address: (name: String, value: UInt64)
 
     /// - Returns: nil for a virtio-blk disk, which is a PCI device itself.
-    init?(disk index: Int, of definition: VMDefinition) {
+    init?(disk index: Int, of definition: VMDefinition, hasIOThread: Bool) {
         let (port, layout) = (definition.diskPorts[index], PCILayout(definition))
         switch definition.disks[index].effectiveBus {
         case .virtio: return nil
         case .virtioSCSI:
             let queues = OptionValue.number(UInt64(clamping: min(definition.possibleVCPUs, 16)))
-            self.init(scsi: ["driver": "virtio-scsi-pci", "num_queues": queues], port: port, at: layout.disk(port))
+            let controller: OptionValue = ["driver": "virtio-scsi-pci", "num_queues": queues]
+            self.init(scsi: hasIOThread ? IOThread.attaching(controller) : controller, port: port, at: layout.disk(port))
         case .pvscsi: self.init(scsi: ["driver": "pvscsi"], port: port, at: layout.disk(port).emulated)
         case .sata:
             let (number, link) = port.quotientAndRemainder(dividingBy: Self.portsPerAHCIController)

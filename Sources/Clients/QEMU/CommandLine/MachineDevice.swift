@@ -25,24 +25,30 @@ public struct MachineDevice: Hashable, Sendable {
 extension MachineDevice {
     /// A disk of a machine, by its position in the definition.
     ///
-    /// - Parameter origin: The socket from which a thin disk reads the blocks that a live restore has not copied yet.
-    public init(disk index: Int, of definition: VMDefinition, _ attachment: DiskAttachment, layout: HardwareLayout, origin: String? = nil) {
+    /// - Parameters:
+    ///   - origin: The socket from which a thin disk reads the blocks that a live restore has not copied yet.
+    ///   - hasIOThread: Whether the QEMU process has an ``IOThread``.
+    public init(
+        disk index: Int, of definition: VMDefinition, _ attachment: DiskAttachment, layout: HardwareLayout, origin: String? = nil,
+        hasIOThread: Bool = false
+    ) {
         let port = definition.diskPorts[index]
         id = Self.diskID(port)
         let isThin = definition.disks[index].isThin == true
         blockNodes = isThin ? attachment.thinBlockNodes(node: id, origin: origin) : attachment.blockNodes(node: id)
         network = nil
         // A full or fenced disk pauses the guest with its request kept, which `cont` repeats; the guest never sees an error.
-        let device: OptionValue = [
+        var device: OptionValue = [
             "driver": "virtio-blk-pci", "id": .text(id), "drive": .text(id), "serial": .text(definition.disks[index].name),
             "bootindex": .number(Self.bootIndex(of: .disk(index), in: definition)), "werror": "stop", "rerror": "stop",
         ]
-        if let connection = DiskConnection(disk: index, of: definition) {
+        if let connection = DiskConnection(disk: index, of: definition, hasIOThread: hasIOThread) {
             self.device = connection.attaching(device)
             place = nil
             controller = connection.controller
             return
         }
+        if hasIOThread { device = IOThread.attaching(device) }
         // QEMU's default is one queue per vCPU. With 16 disks and 240 vCPUs that would use up KVM's 4,096 interrupt routes.
         self.device =
             layout >= .paravirtual ? device.adding("num-queues", .number(UInt64(clamping: min(definition.possibleVCPUs, 16)))) : device

@@ -33,6 +33,8 @@ public struct MachineHostSettings: Hashable, Sendable {
     public var generationID: UUID?
     /// Whether the process gets ``SharedMemory``.
     public var hasSharedMemory = false
+    /// Whether QEMU supports an ``IOThread``.
+    public var supportsIOThread = false
     /// The host devices of ``VMDefinition/pciDevices``, in the same order.
     public var pciDevices: [PCIHostDevice] = []
     /// The USB host devices that the VM boots with.
@@ -153,6 +155,8 @@ private struct Builder {
     private(set) var tpm: MachineTPM?
     private var ports: Set<OptionValue> = []
     private var controllers: Set<String> = []
+    /// QEMU 10.0 can deadlock when the copy job of a live restore ends in an I/O thread. Fault tolerance is untested with one.
+    private var hasIOThread: Bool { host.supportsIOThread && host.origins.isEmpty && host.relayedAdapters == nil }
 
     init(_ definition: VMDefinition, _ layout: HardwareLayout, _ host: MachineHostSettings) throws(CommandLineError) {
         self.definition = definition
@@ -168,6 +172,7 @@ private struct Builder {
         if places == .q35Bridge { addBridge() }
         add(device: ["driver": "virtio-rng-pci", "id": "rng0", "rng": "entropy"], at: places.randomNumbers)
         for index in definition.interfaces.indices { try addInterface(index) }
+        if hasIOThread { add(object: IOThread.object) }
         for index in definition.disks.indices { try addDisk(index) }
         for (index, drive) in (definition.cdroms ?? []).enumerated() { try add(drive, index) }
         if host.seed != nil { addSeed() }
@@ -397,7 +402,9 @@ private struct Builder {
         let disk = definition.disks[index]
         guard let attachment = host.attachments[disk.name] else { throw .noAttachment(definition.name, disk: disk.name) }
         addSecrets(of: attachment)
-        add(MachineDevice(disk: index, of: definition, attachment, layout: layout, origin: host.origins[disk.name]))
+        add(
+            MachineDevice(
+                disk: index, of: definition, attachment, layout: layout, origin: host.origins[disk.name], hasIOThread: hasIOThread))
     }
 
     private mutating func add(_ drive: CDROMDrive, _ index: Int) throws(CommandLineError) {

@@ -21,6 +21,8 @@ public struct MachineProcess: Sendable {
     public let continuesGuest: Bool
     /// Whether the guest's boot memory is ``SharedMemory``.
     public let hasSharedMemory: Bool
+    /// Whether it has an ``IOThread`` for its VirtIO disks.
+    public let hasIOThread: Bool
     /// Whether it reaches its disks and taps through a checkpoint relay.
     public let usesCheckpointRelay: Bool
     /// The installed QEMU.
@@ -31,6 +33,7 @@ public struct MachineProcess: Sendable {
         self.user = user
         self.handle = handle
         hasSharedMemory = SharedMemory.isUsed(in: arguments)
+        hasIOThread = IOThread.isUsed(in: arguments)
         usesCheckpointRelay = RelayedAdapter.isUsed(in: arguments)
         layout = HardwareLayout(arguments: arguments)
         generationID = GenerationIDDevice.id(in: arguments)
