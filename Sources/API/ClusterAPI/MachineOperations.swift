@@ -13,14 +13,16 @@ public protocol MachineOperations: PeerOperations {
     func ownMigrations() async throws(APIError) -> [MigrationStatus]
     /// Accepts the order and returns at once; pre-flight refusals come back as ``APIError`` with ``APIError/Code/refused``.
     func startMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus
+    /// Returns the VMs that this node owns or receives.
+    func ownMachines() async throws(APIError) -> [VMStatus]
     /// Takes a node's right to write to volumes, for a leader that does not reach them itself. Returns when nothing that it sent can land any more.
     func fence(_ order: FenceOrder) async throws(APIError) -> FenceReply
 }
 
 /// The calls that the source of a migration makes to its destination, which is another node or a validation probe.
 public protocol PeerOperations: Sendable {
-    /// Machines that this node owns or receives.
-    func ownMachines() async throws(APIError) -> [VMStatus]
+    /// Returns a VM if this node owns or receives it.
+    func ownMachine(_ name: VMName) async throws(APIError) -> VMStatus?
     /// Builds the machine ready to receive memory. Idempotent for the same migration.
     func prepareIncoming(_ offer: IncomingOffer) async throws(APIError) -> IncomingReady
     /// Told after ownership was committed: run it, and hand it the frames. Idempotent.

@@ -74,6 +74,14 @@ extension NodeClient: MachineOperations, HostOperations, MemberOperations {
     public func fence(_ order: FenceOrder) async throws(APIError) -> FenceReply { try await call(Endpoints.fence, body: order) }
     /// Calls ``Endpoints/ownMachines``.
     public func ownMachines() async throws(APIError) -> [VMStatus] { try await call(Endpoints.ownMachines) }
+    /// Calls ``Endpoints/ownMachine``.
+    public func ownMachine(_ name: VMName) async throws(APIError) -> VMStatus? {
+        do { return try await call(Endpoints.ownMachine, name).first } catch {
+            // During a rolling update, a node with release 0.5.0 lacks the endpoint.
+            guard error.code == .notFound else { throw error }
+            return try await ownMachines().first { $0.machine.name == name }
+        }
+    }
     /// Calls ``Endpoints/prepareIncoming``.
     public func prepareIncoming(_ offer: IncomingOffer) async throws(APIError) -> IncomingReady {
         try await call(Endpoints.prepareIncoming, body: offer)

@@ -9,6 +9,8 @@ public struct MemorySample: Hashable, Sendable {
     /// Smaller mappings belong to QEMU itself.
     private static let minMappingBytes: UInt64 = 32 << 20
 
+    /// The estimated size of all pages that are not zero. QEMU sends only those.
+    public let nonZeroBytes: UInt64
     /// The share of the bytes that remains after compression.
     public let compressedShare: Double
     /// The input that the idle CPUs can compress.
@@ -23,10 +25,11 @@ public struct MemorySample: Hashable, Sendable {
         let pageMap = try FileHandle(forReadingFrom: URL(filePath: "/proc/\(process)/pagemap"))
         let compressor = BlockCompressor()
         var output = [UInt8](repeating: 0, count: BlockHeader.maxBlockBytes)
-        var (inputBytes, outputBytes, cpuTime) = (0, 0, Duration.zero)
+        var (probes, inputBytes, outputBytes, cpuTime) = (0, 0, 0, Duration.zero)
         var idleCPUs: [Int] = []
         for address in Self.addresses(in: mappings) where inputBytes < Self.sampleBytes {
             let block = try Self.nonZeroPages(at: address, memory: memory, pageMap: pageMap)
+            probes += 1
             if block.isEmpty { continue }
             idleCPUs.append(IdleCPUs.count())
             let start = threadCPUTime()
@@ -35,6 +38,7 @@ public struct MemorySample: Hashable, Sendable {
             (inputBytes, outputBytes) = (inputBytes + block.count, outputBytes + (count ?? block.count))
         }
         guard inputBytes > 0 else { return nil }
+        nonZeroBytes = UInt64(mappings.reduce(0) { $0 + $1.count / Self.blockBytes } * inputBytes / probes)
         compressedShare = Double(outputBytes) / Double(inputBytes)
         let cpus = max(Double(idleCPUs.reduce(0, +)) / Double(idleCPUs.count), BlockReader.busyHostCPUShare)
         bytesPerSecond = cpus * Double(inputBytes) / (max(cpuTime, .microseconds(1)) / .seconds(1))

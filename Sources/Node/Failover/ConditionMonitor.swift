@@ -53,7 +53,7 @@ package actor ConditionMonitor {
         guard let view = await context.engine.view else { return nil }
         let (state, standing) = (view.state, view.standing)
         // Dictionaries that share their storage compare in constant time.
-        if state.machines != machines || state.ruleSets != ruleSets {
+        if state.ruleSets != ruleSets || state.machines != machines && ProbeTargets.mayDiffer(between: machines, and: state.machines) {
             self.targets = ProbeTargets(of: state.machines.values, ruleSets: state.ruleSets ?? [:])
         }
         (machines, ruleSets) = (state.machines, state.ruleSets)

@@ -159,8 +159,8 @@ package struct QEMUTransfer: Sendable {
     }
 
     /// Post-copy whose link broke: connect again and go on (migration.json, `resume`).
-    package func recover(to ready: IncomingReady, at destination: NodeName, from folder: MachineFolder) async throws {
-        let socket = try await streams.send(of: migration, from: folder, to: destination.rawValue, at: ready.address, port: ready.port)
+    package func recover(to ready: IncomingReady, for order: MigrationOrder, from folder: MachineFolder) async throws {
+        let socket = try await startSender(for: order, from: folder, isMultifd: false).connect(to: ready.address, port: ready.port)
         try await monitor.execute(.resumePostcopy(to: "unix:" + socket))
     }
 

@@ -78,8 +78,8 @@ extension SourceRunner {
     }
 
     private func destinationRuns(_ epoch: UInt64) async -> Bool {
-        guard let theirs = try? await tools.peer.ownMachines() else { return false }
-        return theirs.contains { $0.machine.name == order.vm && $0.owner == order.destination && $0.epoch >= epoch && $0.state == .running }
+        guard let theirs = try? await tools.peer.ownMachine(order.vm) else { return false }
+        return theirs.owner == order.destination && theirs.epoch >= epoch && theirs.state == .running
     }
 
     func recoverPostCopy() async {
@@ -92,7 +92,7 @@ extension SourceRunner {
             guard !Task.isCancelled, rules.phase == .postCopy else { return true }
             do {
                 let ready = try await tools.peer.recoverIncoming(id)
-                try await transfer.recover(to: ready, at: order.destination, from: local.process.folder)
+                try await transfer.recover(to: ready, for: order, from: local.process.folder)
                 if try await transfer.hasRecovered(within: Self.recoveryPatience) { return true }
                 tools.logger.info(
                     "post-copy has not recovered yet: the destination did not accept the connection", metadata: ["id": "\(id)"])

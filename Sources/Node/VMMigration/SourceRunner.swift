@@ -140,8 +140,7 @@ package actor SourceRunner {
             let isBusy = activity.hasWorked()
             switch rules.phase {
             case .preparing:
-                let machines = try? await tools.peer.ownMachines()
-                if machines?.contains(where: { $0.machine.name == order.vm && $0.state == .incoming }) == true { tell(.working) }
+                if (try? await tools.peer.ownMachine(order.vm))?.state == .incoming { tell(.working) }
             case .transferring:
                 // A running guest always uses CPU time. QEMU is working on the dirty log only if that also blocks its monitor.
                 if isBusy, ContinuousClock.now - lastStatistics > .seconds(1) { tell(.working) }

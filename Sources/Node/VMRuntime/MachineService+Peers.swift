@@ -24,6 +24,7 @@ final class EarlyDiscards: Sendable {
 extension MachineService: PeerOperations {
     public func facts() async throws(APIError) -> NodeFacts { try await ownFacts() }
     public func ownMachines() async throws(APIError) -> [VMStatus] { await ownStatuses() }
+    public func ownMachine(_ name: VMName) async throws(APIError) -> VMStatus? { await ownStatus(of: name) }
 
     public func ownMigrations() async throws(APIError) -> [MigrationStatus] {
         var all = tools.siteMoves.map(\.status)

@@ -68,6 +68,7 @@ extension MachineService {
     private static let peerRoutes: [Route<MachineService>] = [
         Route(Endpoints.facts) { service, _ in try await service.facts() },
         Route(Endpoints.ownMachines) { service, _ in try await service.ownMachines() },
+        Route(Endpoints.ownMachine) { service, call in try await service.ownMachine(call.name()).map { [$0] } ?? [] },
         Route(Endpoints.ownMigrations) { service, _ in try await service.ownMigrations() },
         Route(Endpoints.checkIncoming) { try await $0.checkIncoming($1.body) },
         Route(Endpoints.prepareIncoming) { try await $0.prepareIncoming($1.body) },

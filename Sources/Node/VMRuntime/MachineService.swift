@@ -158,7 +158,7 @@ extension MachineService: MachineOperations {
 
     public func machine(_ name: VMName) async throws(APIError) -> VMStatus {
         if let controller = roster[name], await controller.isOwned { return await controller.status.with(registry.state) }
-        if let found = await machineStatuses().first(where: { $0.machine.name == name }) { return found }
+        if let found = await machineStatus(of: name) { return found }
         throw error(.notFound, "There is no VM \(name). See: apus vm list")
     }
 

@@ -146,6 +146,9 @@ public enum Endpoints {
         .get, "/v1/peer/facts", "Get the capabilities and resources of this node", for: .peers, deadline: .seconds(2))
     public static let ownMachines = Endpoint<NoContent, [VMStatus]>(
         .get, "/v1/peer/machines", "List the VMs that this node owns or is receiving", for: .peers, deadline: .seconds(5))
+    /// The part of ``ownMachines`` that has this name.
+    public static let ownMachine = Endpoint<NoContent, [VMStatus]>(
+        .get, "/v1/peer/machines/{name}", "Get a VM if this node owns or is receiving it", for: .peers, deadline: .seconds(5))
     public static let ownMigrations = Endpoint<NoContent, [MigrationStatus]>(
         .get, "/v1/peer/migrations", "List the current and past outgoing migrations of this node", for: .peers, deadline: .seconds(5))
     /// The values are at most two seconds old.

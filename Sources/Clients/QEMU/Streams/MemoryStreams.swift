@@ -44,16 +44,17 @@ public struct MemoryStreams: Sendable {
     /// - Parameters:
     ///   - destination: The node that may take it, as its certificate names it.
     ///   - address: Where its relay listens.
-    ///   - isMultifd: QEMU opens several channels, and each gets one connection.
     /// - Returns: The path of the socket that QEMU connects to. The relay ends with the first of its connections.
     public func send(
         _ cargo: RelayCargo = .memory, of migration: UUID, from folder: MachineFolder, to destination: String, at address: String,
-        port: Int, isMultifd: Bool = false
+        port: Int
     ) async throws(MachineProcessError) -> String {
-        try await startSender(cargo, of: migration, from: folder, to: destination, isMultifd: isMultifd).connect(to: address, port: port)
+        try await startSender(cargo, of: migration, from: folder, to: destination).connect(to: address, port: port)
     }
 
-    /// Starts the sending relay before the address of the other relay is known. See ``send(_:of:from:to:at:port:isMultifd:)``.
+    /// Starts the sending relay before the address of the other relay is known. See ``send(_:of:from:to:at:port:)``.
+    ///
+    /// With `isMultifd`, QEMU opens several channels, and each gets one connection.
     public func startSender(
         _ cargo: RelayCargo = .memory, of migration: UUID, from folder: MachineFolder, to destination: String, isMultifd: Bool = false,
         allowsCompression: Bool = true

@@ -114,7 +114,7 @@ extension MembershipService {
 
     /// Machines of a node that have a process; a node that is off is not waited for.
     private func runningMachines(of target: NodeName) async throws(APIError) -> [VMStatus] {
-        let peer: any PeerOperations = target == node ? machines : try client(of: target, waiting: .seconds(5))
+        let peer: any MachineOperations = target == node ? machines : try client(of: target, waiting: .seconds(5))
         return try await peer.ownMachines().filter { $0.processID != nil }
     }
 

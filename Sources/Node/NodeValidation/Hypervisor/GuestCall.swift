@@ -96,7 +96,7 @@ struct GuestPeer: PeerOperations {
 
     /// It has no adapter, so there are no frames.
     func deliverFrames(_ request: FrameDelivery) async throws(APIError) -> FrameReply { FrameReply(firstFrameMilliseconds: 0) }
-    func ownMachines() async throws(APIError) -> [VMStatus] { [] }
+    func ownMachine(_ name: VMName) async throws(APIError) -> VMStatus? { nil }
 
     // A test VM does not use post-copy.
     func deliverBitmaps(_ request: BitmapDelivery) async throws(APIError) { throw Self.notOffered }

@@ -87,10 +87,10 @@ struct SiteMovePreflight: Sendable {
         plan.warnings = warnings + (unaccepted.isEmpty ? [] : ["The move requires \(unaccepted.acceptanceOption)."])
         plan.linkBytesPerSecond = try await measureLink(SiteConnector(environment: vm.environment))
         if guest != nil, let local = vm.local {
-            plan.memoryBytes = local.touchedBytes
-            plan.dirtyBytesPerSecond = try await local.dirtyBytesPerSecond()
+            let sample = try await local.sample()
+            (plan.memoryBytes, plan.dirtyBytesPerSecond) = (sample.memoryBytes, sample.dirtyBytesPerSecond)
             let link = min(plan.linkBytesPerSecond, (order.bandwidthBitsPerSecond ?? .max) / 8)
-            plan.compressedBytes = try await local.compressedBytes(for: order, linkBytesPerSecond: link)
+            plan.compressedBytes = sample.compressedBytes(for: order, linkBytesPerSecond: link)
         }
         let prediction = SiteMoveRules.predict(
             order, diskBytes: try await unsentBytes(vm, sender), diskLimit: entry.replication?.settings.bytesPerSecond,

@@ -132,9 +132,9 @@ extension MigrationHandle {
             let peer = peers.client(of: destination, waiting: .seconds(5)),
             try await local.monitor.execute(.queryMigrate).status == .postcopyPaused
         else { return }
-        let transfer = transfer(of: local)
+        let (transfer, order) = (transfer(of: local), stored.order ?? MigrationOrder(vm: name, destination: destination, kind: .live))
         do {
-            try await transfer.recover(to: peer.recoverIncoming(migration), at: destination, from: folder)
+            try await transfer.recover(to: peer.recoverIncoming(migration), for: order, from: folder)
             _ = try await transfer.hasRecovered(within: SourceRunner.recoveryPatience)
         } catch { log("post-copy has not recovered yet", error, .info) }
     }

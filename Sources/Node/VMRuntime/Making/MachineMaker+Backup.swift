@@ -21,7 +21,7 @@ extension MachineMaker {
         _ name: VMName, from found: FoundBackup, volume: String?, isLazy: Bool, isEncrypted: Bool, stagingFor target: VirtualMachine?
     ) async throws(APIError) -> VMStatus {
         let isStaging = target != nil
-        let others = await machineStatuses().map(\.machine)
+        let others = await configuredMachines
         let stored = await registry.state?.knownMachines ?? []
         let id = isStaging ? UUID() : await restoredID(of: found, as: name, among: stored + others.map(\.definition))
         return try await begin(name, id) { (progress) async throws(APIError) in

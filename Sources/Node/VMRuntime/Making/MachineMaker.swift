@@ -198,7 +198,7 @@ package actor MachineMaker: MachinePart {
 
     package func checkIsNew(_ definition: VMDefinition) async throws(APIError) {
         let name = definition.name
-        let others = await machineStatuses().map(\.machine)
+        let others = await configuredMachines
         if let same = others.first(where: { $0.name == name }) {
             throw error(
                 .refused,

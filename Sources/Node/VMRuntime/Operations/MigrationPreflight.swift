@@ -14,19 +14,19 @@ import VMProcess
 package enum MigrationPreflight {
     static func plan(_ vm: isolated some VMHandle, _ order: MigrationOrder) async throws(APIError) -> MigrationPlan {
         try checkLimits(vm, of: order)
-        return try await predict(vm, order)
+        var sample: GuestSample?
+        return try await predict(vm, order, &sample)
     }
 
     /// Returns a plan for every other node, sorted by name.
     static func planAll(_ vm: isolated some VMHandle, _ kind: MigrationKind) async throws(APIError) -> [DestinationPlan] {
         var plans: [DestinationPlan] = []
-        var dirty: UInt64?
+        var sample: GuestSample?
         // Concurrent link tests would distort each other.
         for destination in vm.peers.nodes.map(\.name).sorted() where destination != vm.node {
             let order = MigrationOrder(vm: vm.name, destination: destination, kind: kind)
             do throws(APIError) {
-                let plan = try await predict(vm, order, dirtying: dirty)
-                if plan.refusals.isEmpty { dirty = plan.dirtyBytesPerSecond }
+                let plan = try await predict(vm, order, &sample)
                 plans.append(
                     DestinationPlan(
                         node: destination, plan: plan.refusals.isEmpty ? plan : nil,
@@ -36,9 +36,9 @@ package enum MigrationPreflight {
         return plans
     }
 
-    /// - Parameter known: The guest's dirty rate in bytes per second, if it was just measured.
+    /// - Parameter known: The measurements of the guest. They are taken if they are nil and the migration is possible.
     private static func predict(
-        _ vm: isolated some VMHandle, _ request: MigrationOrder, dirtying known: UInt64? = nil
+        _ vm: isolated some VMHandle, _ request: MigrationOrder, _ known: inout GuestSample?
     ) async throws(APIError) -> MigrationPlan {
         let order = withSafeKind(vm, request)
         let reasons = try await refusals(vm, of: order)
@@ -50,11 +50,12 @@ package enum MigrationPreflight {
         }
         do {
             // Each measurement takes about a second. They run in sequence, because the link test slows the guest.
-            let dirty = if let known { known } else { try await local.dirtyBytesPerSecond() }
+            let sample = if let known { known } else { try await local.sample() }
+            known = sample
             var link = try await LinkTest.send(to: peer.openLinkTest())
             if let cap = order.bandwidthBitsPerSecond { link = min(link, cap / 8) }
-            let memory = local.touchedBytes
-            let compressed = try await local.compressedBytes(for: order, linkBytesPerSecond: link)
+            let (memory, dirty) = (sample.memoryBytes, sample.dirtyBytesPerSecond)
+            let compressed = sample.compressedBytes(for: order, linkBytesPerSecond: link)
             let prediction = predictMigration(
                 memoryBytes: memory, compressedBytes: compressed, dirtyBytesPerSecond: dirty, linkBytesPerSecond: link, order: order)
             var notes = planNotes(for: local.machine.definition, movingTo: try await peer.facts())
@@ -101,11 +102,11 @@ package enum MigrationPreflight {
         if let refusal = await vm.storage.nfsObstacle(toMigrating: vm.stored.machine) { return [refusal] }
         async let ours = vm.ownFacts()
         let theirs: NodeFacts
-        let there: [VMStatus]
+        let there: VMStatus?
         do {
             async let answer = peer.facts()
-            async let list = peer.ownMachines()
-            (theirs, there) = try await (answer, list)
+            async let copy = peer.ownMachine(order.vm)
+            (theirs, there) = try await (answer, copy)
         } catch let cause as APIError {
             throw vm.error(.unreachable, "Cannot migrate \(order.vm) because \(order.destination) does not respond: \(cause.message)")
         } catch { throw vm.translate(error, while: "Querying \(order.destination)") }
@@ -117,7 +118,7 @@ package enum MigrationPreflight {
         var facts = PreflightFacts(
             machine: vm.stored.machine, state: state, owner: vm.record?.owner, source: source, destination: theirs,
             // The destination discards the remains of an earlier migration.
-            machinesOnDestination: there.filter { $0.state != .incoming }.map(\.machine.name), isMigrating: vm.isMigrating,
+            machinesOnDestination: there == nil || there?.state == .incoming ? [] : [order.vm], isMigrating: vm.isMigrating,
             layout: vm.local?.process.layout, acceleration: vm.local?.process.acceleration,
             hasEnlargedQueues: hasEnlargedQueues == true, ruleSets: ruleSets)
         facts.dynamicMemory = vm.dynamicMemory

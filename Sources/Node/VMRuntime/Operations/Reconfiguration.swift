@@ -206,7 +206,7 @@ package enum Reconfiguration {
             throw vm.error(
                 .refused, "\(current.name) cannot be renamed while it is running. Stop it first with: apus vm stop \(current.name)")
         }
-        let others = await vm.machineStatuses().map(\.machine)
+        let others = await vm.configuredMachines
         if new != current.name, others.contains(where: { $0.name == new }) {
             throw vm.error(.refused, "A VM named \(new) already exists. Choose another name.")
         }

@@ -75,9 +75,26 @@ extension MachinePart {
 
     /// Every machine of the cluster, as far as its nodes answer, sorted by name.
     package nonisolated func machineStatuses() async -> [VMStatus] {
+        async let theirs = peers.answers { (peer) async throws(APIError) in try await peer.ownMachines() }
+        return await merge(ownStatuses(), Array(theirs.values.joined()), only: nil)
+    }
+
+    /// One element of ``machineStatuses()``. Its cost does not depend on the number of VMs.
+    package nonisolated func machineStatus(of name: VMName) async -> VMStatus? {
+        async let theirs = peers.answers { (peer) async throws(APIError) in try await peer.ownMachine(name) }
+        return await merge([ownStatus(of: name)].compactMap(\.self), theirs.values.compactMap(\.self), only: name).first
+    }
+
+    /// The VMs in this node's copy of the configuration. It can lag, so the log repeats the checks of names and addresses.
+    package nonisolated var configuredMachines: [VirtualMachine] {
+        get async { await registry.state?.machines.values.map(\.machine) ?? [] }
+    }
+
+    private nonisolated func merge(_ ours: [VMStatus], _ theirs: [VMStatus], only name: VMName?) async -> [VMStatus] {
+        func selected<Value>(_ all: [VMName: Value]) -> [VMName: Value] { name.map { name in all[name].map { [name: $0] } ?? [:] } ?? all }
         var byName: [VMName: VMStatus] = [:]
-        for status in await ownStatuses() { byName[status.machine.name] = status }
-        for status in await peers.answers(to: { (peer) async throws(APIError) in try await peer.ownMachines() }).values.joined() {
+        for status in ours { byName[status.machine.name] = status }
+        for status in theirs {
             // While a machine moves both ends know it, and one that has just come back still counts it among its own: the owner's word counts.
             let known = byName[status.machine.name]
             guard known == nil || known?.state == .incoming || known?.owner == nil && status.owner != nil else { continue }
@@ -85,7 +102,7 @@ extension MachinePart {
         }
         let state = await registry.state
         // The configuration knows them all, also those of nodes that are down.
-        for inLog in state?.machines.values.filter({ byName[$0.name] == nil }) ?? [] {
+        for inLog in selected(state?.machines ?? [:]).values where byName[inLog.name] == nil {
             let owner = state?.nodes[inLog.owner]
             let absence = owner?.state == .isolated ? "is isolated. VMs keep running on an isolated node" : "is down"
             let why = owner?.presence == .up ? "does not respond or has no record of the VM" : absence
@@ -93,13 +110,19 @@ extension MachinePart {
                 machine: inLog.machine, state: .unknown, owner: owner?.name, epoch: inLog.epoch,
                 note: "\(state?.name(of: inLog.owner) ?? "") owns the VM and \(why).\(inLog.problem.map { " \($0)" } ?? "")")
         }
-        for (name, controller) in roster.all where byName[name] == nil {
+        for (name, controller) in selected(roster.all) where byName[name] == nil {
             var status = await controller.status
             status.state = .unknown
             status.note = "\(status.owner.map { "\($0)" } ?? "The owner node") does not respond."
             byName[name] = status
         }
         return byName.values.map { $0.with(state) }.sorted { $0.machine.name < $1.machine.name }
+    }
+
+    /// The status of a VM if this node owns or receives it.
+    nonisolated func ownStatus(of name: VMName) async -> VMStatus? {
+        guard let controller = roster[name], await controller.isHere else { return nil }
+        return await controller.status
     }
 
     /// Those that this node owns or receives.

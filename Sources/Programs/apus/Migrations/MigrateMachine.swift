@@ -62,8 +62,8 @@ struct MigrateMachine: LossAcceptingCommand {
         inversion: .prefixedNo,
         help:
             """
-            Also send only the changed parts of memory pages, or turn off all compression. (default: as the link and the guest's dirty \
-            rate require)
+            --compression also sends only the changed parts of a page that is sent again. --no-compression sends all memory \
+            uncompressed. (default: compress if the link limits the transfer)
             """
     )
     var compression: Bool?

@@ -34,7 +34,7 @@ extension NodeClient {
 
     /// Warns if no node could start the changed VM, or if the change drops its standby.
     func warn(aboutChanging old: VMDefinition, to new: VMDefinition) async {
-        if old != new { await warnIfUnableToStart(new, showsNotes: old.hostDevices != new.hostDevices) }
+        if !old.differsOnlyInMetadata(from: new) { await warnIfUnableToStart(new, showsNotes: old.hostDevices != new.hostDevices) }
         if old.isFaultTolerant == true, let status = try? await machine(old.name) {
             if status.planned != nil || !old.differsOnlyInMetadata(from: new) { Console.warn(aboutSuspending: status) }
         }

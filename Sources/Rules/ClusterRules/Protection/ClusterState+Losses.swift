@@ -33,9 +33,12 @@ extension ClusterState {
 
     /// The losses of a VM that gets another definition.
     public func losses(redefining name: VMName, as definition: VMDefinition) -> [ProtectionLoss] {
-        var after = self
+        // The losses of a VM do not depend on the other VMs.
+        var before = self
+        before.machines = machines[name].map { [name: $0] } ?? [:]
+        var after = before
         after.machines[name]?.planned = definition
-        return losses(becoming: after)
+        return before.losses(becoming: after)
     }
 
     /// The losses of the VMs whose possible owners include an evicted node.

@@ -22,6 +22,15 @@ public struct ProbeTargets: Hashable, Sendable {
         }
     }
 
+    /// Whether two sets of VMs can have different targets. It examines only the VMs that differ, which is much faster than ``init(of:ruleSets:)``.
+    public static func mayDiffer(between old: [VMName: ClusterMachine], and new: [VMName: ClusterMachine]) -> Bool {
+        guard old.count == new.count else { return true }
+        return new.contains { name, vm in
+            guard let former = old[name] else { return true }
+            return former != vm && ProbeTargets(of: [former]) != ProbeTargets(of: [vm])
+        }
+    }
+
     private mutating func add(_ vm: ClusterMachine) {
         for requirement in StartRequirement.networks(for: vm) + StartRequirement.probed(for: vm, images: [:], ruleSets: [:]) {
             switch requirement {

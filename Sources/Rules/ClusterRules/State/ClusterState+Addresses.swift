@@ -12,10 +12,13 @@ extension ClusterState {
         let vm = try machine(name)
         let definition = vm.planned ?? vm.machine.definition
         guard !definition.interfaces.isEmpty else { return }
+        let (macs, addresses) = (definition.interfaces.map(\.mac), includingIPAddresses ? definition.deployedAddresses : [])
+        let candidates = machines.values.filter {
+            !addresses.isEmpty || $0.machine.definition.interfaces.contains { macs.contains($0.mac) }
+        }
         // Sorted, so that all nodes name the same VM.
-        let others = machines.values.filter { $0.name != name && $0.replication?.role != .test }.map(\.machine).sorted { $0.name < $1.name }
+        let others = candidates.filter { $0.name != name && $0.replication?.role != .test }.map(\.machine).sorted { $0.name < $1.name }
         if let conflict = macConflict(of: definition, among: others) { throw .invalidSetting("\(conflict)") }
-        let addresses = includingIPAddresses ? definition.deployedAddresses : []
         guard !addresses.isEmpty else { return }
         let link = definition.interfaces[0].link
         for other in others.map(\.definition) where other.isTemplate != true && other.interfaces.contains(where: { $0.link == link }) {

@@ -69,8 +69,8 @@ extension ClusterState {
     public var transientExtents: Set<Extent> {
         var extents = Set(transferExtents.map(\.extent))
         for vm in machines.values {
-            let needed = vm.machine.isIncomplete ? [] : vm.withoutLooseRoom.allExtents
-            extents.formUnion(Set(vm.machine.allExtents).subtracting(needed))
+            let (all, needed) = (vm.machine.allExtents, vm.machine.isIncomplete ? [] : vm.withoutLooseRoom.allExtents)
+            if needed.count < all.count { extents.formUnion(Set(all).subtracting(needed)) }
         }
         for deleted in deletedMachines ?? [] where deleted.isDiscarded { extents.formUnion(deleted.machine.allExtents) }
         for image in (images ?? [:]).values where image.digest == nil { extents.insert(image.extent) }
