@@ -32,6 +32,23 @@ struct ApplyLabTests {
         }
     }
 
+    @Test("concurrent creations stop after a failure, and share no MAC address", .timeLimit(.minutes(10)))
+    func concurrentCreations() async throws {
+        try await ShellLab.with { shell in
+            func documents(tooLarge: Int?) -> String {
+                (1...100).map { "{name: vm\($0), memory: 64M, disks: [{name: a, size: \($0 == tooLarge ? "9T" : "1M")}]}" }
+                    .joined(separator: "\n--- ")
+            }
+            try await shell.refuse(Self.apply(documents(tooLarge: 20)), with: "Create VM vm100: skipped")
+            try await shell.run("for n in $(seq 19); do apus vm show vm$n; done; ! apus vm show vm20")
+            try await shell.run(Self.apply(documents(tooLarge: nil)) + "; apus apply f.yaml --check")
+
+            let twin = "memory: 64M, disks: [{name: a, size: 1M}], networks: [{name: a, bridge: br0, mac: 52:54:00:12:34:56}]"
+            try await shell.run("for n in 1 2 3 4; do echo \"{name: twin$n, \(twin)}\" >$n.yaml; apus vm create $n.yaml & done; wait")
+            #expect(try await shell.run("apus vm list").ranges(of: "twin").count == 1)
+        }
+    }
+
     @Test("a step needs the same permissions as its endpoint, and a rejected plan changes nothing", .timeLimit(.minutes(10)))
     func permissions() async throws {
         try await ShellLab.with { shell in

@@ -106,6 +106,20 @@ struct AllotmentTests {
         #expect(again.slot == slot && again.record.epoch == 2)
     }
 
+    @Test("A slot that an interrupted creation left is found behind free slots")
+    func leftSlotBehindFreeSlots() async throws {
+        let (_, volume) = try await VolumeTests.make()
+        let vms = (0..<40).map { _ in UUID() }
+        var slots: [OwnershipSlot] = []
+        for vm in vms {
+            let given = Set(slots.map(\.index))
+            slots.append(try await volume.allot([], to: vm, owner: Self.node, besides: { VolumeUse(slots: given) }).slot)
+        }
+        #expect(slots.map(\.index) == Array(0..<40))
+        for (vm, slot) in zip(vms, slots).dropLast() { try await volume.takeBack([], slot, of: vm) }
+        #expect(try await volume.allot([], to: vms[39], owner: Self.node).slot == slots[39])
+    }
+
     /// Goal: an unclear write of a record does not stop the guests of the disk.
     @Test("An unclear write needs no reset", arguments: [true, false])
     func unclearWrite(isDone: Bool) async throws {

@@ -3,6 +3,11 @@ import ClusterAPI
 import ClusterModel
 
 extension ApplyPlan.Action {
+    /// Whether the action can overlap with its neighbors of the same kind. The creation of an empty VM mostly waits for the log.
+    var isIndependent: Bool {
+        if case .createVM(_, _, let images, let template) = self { images.isEmpty && template == nil } else { false }
+    }
+
     /// The revision of the settings that the plan was computed from; nil if the action needs none, or if an earlier action changes them.
     func revision(after earlier: some Sequence<ApplyPlan.Action>) -> Revision? {
         // Renaming or deleting a VM updates the settings that refer to it.

@@ -156,26 +156,49 @@ struct ApplyRun: Sendable {
 
     // MARK: Execution
 
+    /// The number of independent steps that run at the same time.
+    private static let concurrentSteps = 8
+
+    /// Runs the steps in order, and starts no further step after a failure.
     private func execute(_ steps: [ApplyPlan.Step], _ reports: inout [ApplyStep]) async {
+        let planned = reports
         for index in reports.indices { reports[index].outcome = .skipped }
-        for (index, step) in steps.enumerated() {
-            let revision = step.action.revision(after: steps[..<index].lazy.map(\.action))
-            let (title, endpoint) = (reports[index].summary, step.action.call(by: nil).endpoint)
-            let job = Job(.request, subject: reports[index].name, title: title, operation: endpoint, isCancelable: endpoint.isCancelable)
-            job.update { $0.step = "Step \(index + 1) of \(steps.count)" }
-            do {
-                guard !Task.isCancelled else { throw APIError(.refused, "The task was canceled before this step.") }
-                _ = try await scope.stillAdmitted()
-                try await routes.jobs.run(job) { try await perform(step.action, expecting: revision) }
-                reports[index].outcome = .done
-                scope.logger.info("applied a step", metadata: ["caller": "\(scope.caller)", "step": "\(title)"])
-            } catch {
-                scope.logger.info("failed to apply a step", metadata: ["step": "\(title)", "error": "\(error)"])
-                Job.current?.update { $0.problem = "\(title): \(error)" }
-                reports[index].outcome = .failed
-                reports[index].error = "\(scope.caller.visible(error, answering: scope.body.text.withLock { $0 } ?? ""))"
-                return
+        await withTaskGroup(of: (index: Int, error: String?).self) { group in
+            var (running, hasFailed) = (0, false)
+            func wait(untilRunning limit: Int) async {
+                while running > limit, let (index, error) = await group.next() {
+                    (reports[index].outcome, reports[index].error) = (error == nil ? .done : .failed, error)
+                    (running, hasFailed) = (running - 1, hasFailed || error != nil)
+                }
             }
+            for index in steps.indices {
+                let overlaps = index > 0 && steps[index - 1...index].allSatisfy(\.action.isIndependent)
+                await wait(untilRunning: overlaps ? Self.concurrentSteps - 1 : 0)
+                if hasFailed { break }
+                group.addTask { (index, await execute(step: index, of: steps, planned[index])) }
+                running += 1
+            }
+            await wait(untilRunning: 0)
+        }
+    }
+
+    /// - Returns: The error message if the step has failed.
+    private func execute(step index: Int, of steps: [ApplyPlan.Step], _ report: ApplyStep) async -> String? {
+        let action = steps[index].action
+        let revision = action.revision(after: steps[..<index].lazy.map(\.action))
+        let (title, endpoint) = (report.summary, action.call(by: nil).endpoint)
+        let job = Job(.request, subject: report.name, title: title, operation: endpoint, isCancelable: endpoint.isCancelable)
+        job.update { $0.step = "Step \(index + 1) of \(steps.count)" }
+        do {
+            guard !Task.isCancelled else { throw APIError(.refused, "The task was canceled before this step.") }
+            _ = try await scope.stillAdmitted()
+            try await routes.jobs.run(job) { try await perform(action, expecting: revision) }
+            scope.logger.info("applied a step", metadata: ["caller": "\(scope.caller)", "step": "\(title)"])
+            return nil
+        } catch {
+            scope.logger.info("failed to apply a step", metadata: ["step": "\(title)", "error": "\(error)"])
+            Job.current?.update { $0.problem = "\(title): \(error)" }
+            return "\(scope.caller.visible(error, answering: scope.body.text.withLock { $0 } ?? ""))"
         }
     }
 

@@ -37,8 +37,9 @@ package struct ByteReader {
     /// A big-endian integer: SCSI, and everything of ours on shared disks.
     package func integer<T: FixedWidthInteger>(at offset: Int, as _: T.Type = T.self) throws(MalformedData) -> T {
         var value: T = 0
-        for byte in try slice(at: offset, count: MemoryLayout<T>.size) { value = value << 8 | T(truncatingIfNeeded: byte) }
-        return value
+        let bytes = try slice(at: offset, count: MemoryLayout<T>.size)
+        withUnsafeMutableBytes(of: &value) { target in bytes.withUnsafeBytes { target.copyMemory(from: $0) } }
+        return T(bigEndian: value)
     }
 
     /// A little-endian integer: GPT and most file systems.

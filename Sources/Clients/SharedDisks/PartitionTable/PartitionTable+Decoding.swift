@@ -69,11 +69,10 @@ extension PartitionTable {
             guard first <= last, first >= header.firstUsableBlock, last <= header.lastUsableBlock else {
                 throw reader.malformed("entry \(slot) covers the invalid block range \(first) to \(last)")
             }
-            var units: [UInt16] = []
-            for index in 0..<Self.nameLimit {
-                let unit: UInt16 = try reader.littleEndian(at: at + 56 + index * 2)
-                guard unit != 0 else { break }
-                units.append(unit)
+            let units = try reader.slice(at: at + 56, count: Self.nameLimit * 2).withUnsafeBytes { name in
+                (0..<Self.nameLimit).map { UInt16(littleEndian: name.loadUnaligned(fromByteOffset: $0 * 2, as: UInt16.self)) }.prefix {
+                    $0 != 0
+                }
             }
             partitions.append(
                 Partition(

@@ -26,14 +26,14 @@ extension ClusterSharedVolume {
     func freeSlot(
         for vmID: UUID, besides given: Set<Int>
     ) async throws(VolumeError) -> (slot: OwnershipSlot, copies: OwnershipCopies, lastEpoch: UInt64) {
-        let slots = try await allCopies()
-        for (index, copies) in slots.enumerated() {
+        let slots = try await usedCopies(skipping: given)
+        for (index, copies) in slots {
             guard case .owned(let record) = copies.meaning, record.vmID == vmID else { continue }
             let slot = OwnershipSlot(disk: disk.id, index: index)
             guard !given.contains(index) else { throw .alreadyOwned(vmID, slot) }
             return (slot, copies, record.epoch)
         }
-        for (index, copies) in slots.enumerated() where !given.contains(index) {
+        for (index, copies) in slots where !given.contains(index) {
             guard case .free(let epoch) = copies.meaning else { continue }
             return (OwnershipSlot(disk: disk.id, index: index), copies, epoch)
         }
@@ -158,13 +158,28 @@ extension ClusterSharedVolume {
         } catch { throw .disk(error) }
     }
 
-    func allCopies() async throws(VolumeError) -> [OwnershipCopies] {
+    /// Reads the groups of slots that can have a free slot or an abandoned record. All slots together are 8 MiB.
+    ///
+    /// A VM gets the first free slot, so no record follows a whole group of slots that were never used.
+    private func usedCopies(skipping given: Set<Int>) async throws(VolumeError) -> [(index: Int, copies: OwnershipCopies)] {
+        let groupSize = 16
+        var slots: [(index: Int, copies: OwnershipCopies)] = []
+        for start in stride(from: 0, to: VolumeLayout.ownershipSlotCount, by: groupSize) {
+            let indices = start..<start + groupSize
+            if indices.allSatisfy(given.contains) { continue }
+            let group = try await allCopies(in: indices)
+            slots += zip(indices, group).map { (index: $0, copies: $1) }
+            if !indices.contains(where: given.contains), group.allSatisfy({ $0.meaning == .free(lastEpoch: 0) }) { break }
+        }
+        return slots
+    }
+
+    func allCopies(in slots: Range<Int> = 0..<VolumeLayout.ownershipSlotCount) async throws(VolumeError) -> [OwnershipCopies] {
         let size = Int(VolumeLayout.stride) * 2
         do throws(SharedDiskError) {
-            let bytes = try await disk.read(byteOffset: VolumeLayout.ownershipOffset, count: Int(VolumeLayout.ownershipByteCount))
-            return (0..<VolumeLayout.ownershipSlotCount).map {
-                OwnershipCopies(parsing: bytes[$0 * size..<($0 + 1) * size], volume: id, slot: $0)
-            }
+            let bytes = try await disk.read(
+                byteOffset: VolumeLayout.ownershipOffset(slot: slots.lowerBound, copy: 0), count: slots.count * size)
+            return slots.enumerated().map { OwnershipCopies(parsing: bytes[$0 * size..<($0 + 1) * size], volume: id, slot: $1) }
         } catch { throw .disk(error) }
     }
 }
