@@ -1,7 +1,7 @@
 # The cmdlets are in Public/, and the code that they share is in Private/. PowerShell/README.md describes the conventions.
 
 if (-not ('Apus.Connection' -as [type])) {
-    $compilation = @{ LiteralPath = Join-Path $PSScriptRoot 'Connection.cs' }
+    $compilation = @{ LiteralPath = [IO.Directory]::GetFiles($PSScriptRoot, '*.cs') }
     if ($PSVersionTable.PSEdition -eq 'Desktop') {
         Add-Type -AssemblyName System.Net.Http
         $compilation.ReferencedAssemblies = 'System.Net.Http'

@@ -40,8 +40,9 @@ Test-Case 'Windows PowerShell 5.1 can parse the module and the example' {
         Assert-Equal (Find-SyntaxProblem (Get-Content -Raw $file) | ForEach-Object { "$($file.Name), $_" }) ''
     }
     Assert-Equal (Find-SyntaxProblem ([regex]::Match($manual, '(?s)```powershell\n(.*?)```').Groups[1].Value)) ''
-    $source = (Get-Content -Raw "$moduleDirectory/Connection.cs") -replace 'namespace Apus', 'namespace CSharp5'
-    Add-Type -TypeDefinition $source -CompilerOptions '-langversion:5'
+    foreach ($file in Get-ChildItem "$moduleDirectory/*.cs") {
+        Add-Type -TypeDefinition ((Get-Content -Raw $file) -replace 'namespace Apus', 'namespace CSharp5') -CompilerOptions '-langversion:5'
+    }
 }
 
 Test-Case 'The manifest and the manual list all cmdlets' {

@@ -39,7 +39,7 @@ function Invoke-Cmdlet([Management.Automation.PSCmdlet] $Cmdlet, [scriptblock] $
             if ($WhatIfPreference -and $PreviewBody) { & $PreviewBody }
             return
         }
-        & $CmdletBody | ForEach-Object { $cmdletOutput.Add($_) }
+        & $CmdletBody | . { process { $cmdletOutput.Add($_) } }
     } catch [Apus.ApiException] { $cmdletFailure = $_.Exception }
     $cmdletOutput
     if (-not $cmdletFailure) { return }
@@ -48,14 +48,20 @@ function Invoke-Cmdlet([Management.Automation.PSCmdlet] $Cmdlet, [scriptblock] $
     $Cmdlet.WriteError([Management.Automation.ErrorRecord]::new($cmdletFailure, $cmdletFailure.Code, $errorCategory, $Target))
 }
 
-# Runs a script block for each object that names, wildcards or objects select. The block receives the object in $item.
-# An object keeps the connection that returned it. A failure does not stop the remaining objects.
-function Invoke-ForEach([Management.Automation.PSCmdlet] $Cmdlet, [string] $Kind, [object[]] $Selectors, [string] $ItemAction,
-    [scriptblock] $ItemBody, [scriptblock] $ItemPreview) {
+# Returns the objects that names, wildcards or objects select. An object keeps the connection that returned it.
+function Get-Selection([Management.Automation.PSCmdlet] $Cmdlet, [string] $Kind, [object[]] $Selectors) {
     foreach ($selector in $Selectors) {
         $selectorConnection = $null
         if ($selector.Cluster -is [Apus.Connection]) { $selectorConnection = $selector.Cluster }
-        foreach ($item in @(Invoke-Cmdlet $Cmdlet { Find-Object $Kind $selector } -Using $selectorConnection)) {
+        Invoke-Cmdlet $Cmdlet { Find-Object $Kind $selector } -Using $selectorConnection
+    }
+}
+
+# Runs a script block for each selected object, which it receives in $item. A failure does not stop the remaining objects.
+function Invoke-ForEach([Management.Automation.PSCmdlet] $Cmdlet, [string] $Kind, [object[]] $Selectors, [string] $ItemAction,
+    [scriptblock] $ItemBody, [scriptblock] $ItemPreview) {
+    foreach ($selector in $Selectors) {
+        foreach ($item in @(Get-Selection $Cmdlet $Kind (, $selector))) {
             Invoke-Cmdlet $Cmdlet $ItemBody -Target $item.Name -Action $ItemAction -Using $item.Cluster -PreviewBody $ItemPreview
         }
     }
@@ -105,7 +111,7 @@ function Find-OneObject([string] $ObjectKind, $Pattern) {
 $script:Kinds = @{
     VM = @{
         Noun = 'VM'; Cmdlet = 'Get-ApusVM'; Parameters = 'VMName'
-        List = { Invoke-Route 'GET /v1/machines' | ConvertTo-Output VM | Where-Object { -not $_.IsTemplate } }
+        List = { Invoke-Route 'GET /v1/machines' | ConvertTo-Output VM | Where-Object IsTemplate -eq $false }
     }
     Template = @{
         Noun = 'template'; Cmdlet = 'Get-ApusTemplate'; Parameters = 'Template'

@@ -12,12 +12,6 @@ function ConvertTo-Output([string] $OutputType, [hashtable] $Extra = @{}) {
     }
 }
 
-# Converts io-error to IoError.
-function ConvertTo-PascalCase([string] $Text) {
-    if (-not $Text) { return $null }
-    -join @(foreach ($word in $Text.Split('-')) { $word.Substring(0, 1).ToUpperInvariant() + $word.Substring(1) })
-}
-
 function ConvertTo-LocalTime($Time) {
     if ($null -eq $Time) { $null }
     elseif ($Time -is [datetime]) { $Time.ToLocalTime() }
@@ -29,45 +23,42 @@ function ConvertTo-TimeSpan($Amount, [double] $UnitSeconds = 1) {
     if ($null -eq $Amount) { $null } else { [timespan] [long] ($Amount * $UnitSeconds * [timespan]::TicksPerSecond) }
 }
 
-# Returns an array, which is empty for an absent field.
-function ConvertTo-List($Values) { , @(@($Values) -ne $null) }
-
 $script:OutputTypes = @{
     Cluster = { param($clusterStatusReport) [ordered] @{
             Name = $clusterStatusReport.cluster
             HasQuorum = $clusterStatusReport.isOpen
-            Nodes = ConvertTo-List $clusterStatusReport.nodes.name
+            Nodes = [Apus.Values]::ToList($clusterStatusReport.nodes.name)
             Leader = $clusterStatusReport.leader
             Tolerance = $clusterStatusReport.tolerance
-            Protection = ConvertTo-PascalCase $clusterStatusReport.protection.verdict
-            Warnings = ConvertTo-List $clusterStatusReport.warnings
+            Protection = [Apus.Values]::ToPascalCase($clusterStatusReport.protection.verdict)
+            Warnings = [Apus.Values]::ToList($clusterStatusReport.warnings)
             ConfigurationLevel = $clusterStatusReport.configurationLevel
         } }
     Quorum = { param($clusterStatusReport) [ordered] @{
-            QuorumType = ConvertTo-PascalCase $clusterStatusReport.model
+            QuorumType = [Apus.Values]::ToPascalCase($clusterStatusReport.model)
             VotesPresent = $clusterStatusReport.votesPresent
             VotesNeeded = $clusterStatusReport.votesNeeded
             VotesTotal = $clusterStatusReport.votesTotal
             Witness = $clusterStatusReport.witness.description
-            WitnessState = ConvertTo-PascalCase $clusterStatusReport.witness.condition
+            WitnessState = [Apus.Values]::ToPascalCase($clusterStatusReport.witness.condition)
             IsDynamic = $clusterStatusReport.isDynamic
         } }
     Validation = { param($validationStatus) [ordered] @{
             Id = [guid] $validationStatus.id
-            Result = ConvertTo-PascalCase $validationStatus.verdict
+            Result = [Apus.Values]::ToPascalCase($validationStatus.verdict)
             Summary = $validationStatus.sentence
-            Nodes = ConvertTo-List $validationStatus.nodes
+            Nodes = [Apus.Values]::ToList($validationStatus.nodes)
             ReportPath = $validationStatus.report
             Tests = @(foreach ($testProgress in $validationStatus.tests) {
                     [pscustomobject] @{
-                        Id = $testProgress.id; Result = ConvertTo-PascalCase $testProgress.verdict
+                        Id = $testProgress.id; Result = [Apus.Values]::ToPascalCase($testProgress.verdict)
                         Title = $testProgress.title; Remark = $testProgress.remark
                     }
                 })
         } }
     Node = { param($nodeStatus) [ordered] @{
             Name = $nodeStatus.name
-            State = ConvertTo-PascalCase $nodeStatus.state
+            State = [Apus.Values]::ToPascalCase($nodeStatus.state)
             Address = $nodeStatus.address
             RunningVMCount = $nodeStatus.facts.machinesRunning
             MemoryBytes = $nodeStatus.facts.memoryTotalMiB * [long] 1MB
@@ -77,7 +68,7 @@ $script:OutputTypes = @{
         } }
     VM = { param($vmStatus)
         $vmDefinition = $vmStatus.machine.definition
-        $vmState = ConvertTo-PascalCase $vmStatus.state
+        $vmState = [Apus.Values]::ToPascalCase($vmStatus.state)
         if ($vmStatus.savedAt -and $vmState -eq 'Stopped') { $vmState = 'Saved' }
         [ordered] @{
             Name = $vmDefinition.name
@@ -86,17 +77,17 @@ $script:OutputTypes = @{
             Node = $vmStatus.owner
             ProcessorCount = $vmDefinition.vcpus
             MemoryBytes = $vmDefinition.memoryMiB * [long] 1MB
-            IPAddresses = ConvertTo-List $vmStatus.guest.interfaces.addresses
+            IPAddresses = [Apus.Values]::ToList($vmStatus.guest.interfaces.addresses)
             Status = $vmStatus.note
             Notes = $vmDefinition.description
-            Tags = ConvertTo-List $vmDefinition.tags
+            Tags = [Apus.Values]::ToList($vmDefinition.tags)
             IsTemplate = [bool] $vmDefinition.isTemplate
             HasPendingChanges = $null -ne $vmStatus.planned
             QemuVersion = $vmStatus.qemu.version
             IsQemuOutdated = [bool] $vmStatus.qemu.isOutdated
-            Priority = if ($vmStatus.policy) { ConvertTo-PascalCase $vmStatus.policy.priority } else { 'Normal' }
-            PreferredOwners = ConvertTo-List $vmStatus.policy.preferredOwners
-            PossibleOwners = ConvertTo-List $vmStatus.policy.possibleOwners
+            Priority = if ($vmStatus.policy) { [Apus.Values]::ToPascalCase($vmStatus.policy.priority) } else { 'Normal' }
+            PreferredOwners = [Apus.Values]::ToList($vmStatus.policy.preferredOwners)
+            PossibleOwners = [Apus.Values]::ToList($vmStatus.policy.possibleOwners)
             AntiAffinityClassName = $vmStatus.policy.apart
             LastBackupTime = ConvertTo-LocalTime $vmStatus.backedUpAt
             HardDrives = @(foreach ($vmDisk in $vmDefinition.disks) {
@@ -130,7 +121,7 @@ $script:OutputTypes = @{
     Volume = { param($sharedDiskStatus) [ordered] @{
             Name = $sharedDiskStatus.content.clusterSharedVolume.label
             Id = $sharedDiskStatus.content.clusterSharedVolume.id
-            State = ConvertTo-PascalCase $sharedDiskStatus.volumeState
+            State = [Apus.Values]::ToPascalCase($sharedDiskStatus.volumeState)
             SizeBytes = [long] $sharedDiskStatus.byteCount
             FreeBytes = [long] $sharedDiskStatus.freeByteCount
             Disk = $sharedDiskStatus.id
@@ -140,28 +131,28 @@ $script:OutputTypes = @{
             SizeBytes = [long] $imageStatus.byteCount
             Volume = $imageStatus.volume
             CreationTime = ConvertTo-LocalTime $imageStatus.addedAt
-            UsedBy = ConvertTo-List $imageStatus.usedBy
+            UsedBy = [Apus.Values]::ToList($imageStatus.usedBy)
         } }
     Network = { param($networkStatus) [ordered] @{
             Name = $networkStatus.network.name
             Uplink = $networkStatus.network.uplink
             VlanId = $networkStatus.network.vlan
             IsIsolated = [bool] $networkStatus.network.isIsolated
-            VMs = ConvertTo-List $networkStatus.machines
+            VMs = [Apus.Values]::ToList($networkStatus.machines)
             Notes = $networkStatus.network.note
         } }
     RuleSet = { param($ruleSetStatus) [ordered] @{
             Name = $ruleSetStatus.ruleSet.name
             Priority = $ruleSetStatus.ruleSet.priority
-            Tags = ConvertTo-List $ruleSetStatus.ruleSet.tags
-            Rules = ConvertTo-List $ruleSetStatus.ruleSet.rules
-            VMs = ConvertTo-List $ruleSetStatus.vms
+            Tags = [Apus.Values]::ToList($ruleSetStatus.ruleSet.tags)
+            Rules = [Apus.Values]::ToList($ruleSetStatus.ruleSet.rules)
+            VMs = [Apus.Values]::ToList($ruleSetStatus.vms)
             Notes = $ruleSetStatus.ruleSet.description
         } }
     FirewallRule = { param($firewallCounter) [ordered] @{
             VMName = $null
             AdapterName = $null
-            Origin = ConvertTo-PascalCase $firewallCounter.entry.origin
+            Origin = [Apus.Values]::ToPascalCase($firewallCounter.entry.origin)
             RuleSet = $firewallCounter.entry.ruleSet
             Position = $firewallCounter.entry.position
             Rule = $firewallCounter.entry.rule
@@ -172,7 +163,7 @@ $script:OutputTypes = @{
             VMName = $null
             AdapterName = $firewallTrace.adapter
             IsAccepted = $firewallTrace.entry.rule -notmatch '^\w+ drop'
-            Origin = ConvertTo-PascalCase $firewallTrace.entry.origin
+            Origin = [Apus.Values]::ToPascalCase($firewallTrace.entry.origin)
             RuleSet = $firewallTrace.entry.ruleSet
             Position = $firewallTrace.entry.position
             Rule = $firewallTrace.entry.rule
@@ -184,7 +175,7 @@ $script:OutputTypes = @{
             TimeZone = $backupPlanStatus.plan.timeZone
             NextRunTime = ConvertTo-LocalTime $backupPlanStatus.nextAt
             Tag = $backupPlanStatus.plan.tag
-            VMs = ConvertTo-List $backupPlanStatus.machines.name
+            VMs = [Apus.Values]::ToList($backupPlanStatus.machines.name)
             Status = $backupPlanStatus.run.problem
         } }
     Backup = { param($keptBackup) [ordered] @{
@@ -203,9 +194,9 @@ $script:OutputTypes = @{
         } }
     Replication = { param($replicaStatus) [ordered] @{
             VMName = $replicaStatus.name
-            Mode = ConvertTo-PascalCase $replicaStatus.role
+            Mode = [Apus.Values]::ToPascalCase($replicaStatus.role)
             Site = $replicaStatus.site
-            Health = ConvertTo-PascalCase $replicaStatus.health
+            Health = [Apus.Values]::ToPascalCase($replicaStatus.health)
             FrequencySec = $replicaStatus.settings.intervalSeconds
             Lag = ConvertTo-TimeSpan $replicaStatus.lagSeconds
             Status = $replicaStatus.problem
@@ -217,7 +208,7 @@ $script:OutputTypes = @{
             DataLoss = ConvertTo-TimeSpan $siteFailoverResult.dataLossSeconds
         } }
     Task = { param($clusterTask)
-        $taskState = ConvertTo-PascalCase $clusterTask.outcome
+        $taskState = [Apus.Values]::ToPascalCase($clusterTask.outcome)
         if (-not $taskState) { $taskState = 'Running' }
         [ordered] @{
             Id = [guid] $clusterTask.id
@@ -234,7 +225,7 @@ $script:OutputTypes = @{
     Event = { param($clusterEvent) [ordered] @{
             Id = $clusterEvent.id
             Time = ConvertTo-LocalTime $clusterEvent.time
-            Severity = ConvertTo-PascalCase $clusterEvent.severity
+            Severity = [Apus.Values]::ToPascalCase($clusterEvent.severity)
             Message = $clusterEvent.sentence
             Code = $clusterEvent.code
             VMName = $clusterEvent.machine

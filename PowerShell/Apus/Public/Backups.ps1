@@ -14,7 +14,7 @@ function Get-ApusBackupPlan {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForEach $PSCmdlet BackupPlan $Name '' { $item }
+        Get-Selection $PSCmdlet BackupPlan $Name
     }
 }
 

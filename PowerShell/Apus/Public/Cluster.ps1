@@ -48,7 +48,7 @@ function Test-ApusCluster {
     process {
         Invoke-Cmdlet $PSCmdlet -Target 'nodes' -Action 'Validate' {
             $validationStatus = Invoke-Route 'POST /v1/validations' -Body @{
-                nodes = ConvertTo-NameList $Node; tokens = ConvertTo-List $JoinToken; allEmptyDisks = $AllEmptyDisks; shares = @()
+                nodes = ConvertTo-NameList $Node; tokens = [Apus.Values]::ToList($JoinToken); allEmptyDisks = $AllEmptyDisks; shares = @()
                 tests = ConvertTo-NameList $Include; skip = ConvertTo-NameList $Ignore
                 disks = @(foreach ($oneDisk in $Disk) { (Find-OneObject Disk $oneDisk).Name })
             }
@@ -102,7 +102,7 @@ function New-ApusCluster {
             # The node gets a new certificate. This request opens a channel that was verified with the present one, and that stays open.
             $null = Invoke-Route 'GET /v1/ping'
             $clusterChange = Invoke-Route 'POST /v1/cluster' -Body @{
-                name = ConvertTo-Name $Name; nodes = @(); tokens = ConvertTo-List $JoinToken; witness = $witness; force = $false
+                name = ConvertTo-Name $Name; nodes = @(); tokens = [Apus.Values]::ToList($JoinToken); witness = $witness; force = $false
                 validation = @{ run = $Validation.Id }
             }
             Wait-Change $clusterChange

@@ -14,7 +14,7 @@ function Get-ApusRuleSet {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForEach $PSCmdlet RuleSet $Name '' { $item }
+        Get-Selection $PSCmdlet RuleSet $Name
     }
 }
 

@@ -14,7 +14,7 @@ function Get-ApusNetwork {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForEach $PSCmdlet Network $Name '' { $item }
+        Get-Selection $PSCmdlet Network $Name
     }
 }
 

@@ -14,7 +14,7 @@ function Get-ApusNode {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForEach $PSCmdlet Node $Name '' { $item }
+        Get-Selection $PSCmdlet Node $Name
     }
 }
 

@@ -14,7 +14,7 @@ function Get-ApusSite {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForEach $PSCmdlet Site $Name '' { $item }
+        Get-Selection $PSCmdlet Site $Name
     }
 }
 

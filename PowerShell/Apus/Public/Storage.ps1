@@ -14,7 +14,7 @@ function Get-ApusDisk {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForEach $PSCmdlet Disk $Name '' { $item }
+        Get-Selection $PSCmdlet Disk $Name
     }
 }
 
@@ -34,7 +34,7 @@ function Get-ApusVolume {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForEach $PSCmdlet Volume $Name '' { $item }
+        Get-Selection $PSCmdlet Volume $Name
     }
 }
 
@@ -199,7 +199,7 @@ function Get-ApusImage {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForEach $PSCmdlet Image $Name '' { $item }
+        Get-Selection $PSCmdlet Image $Name
     }
 }
 

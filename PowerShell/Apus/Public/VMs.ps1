@@ -18,9 +18,9 @@ function Get-ApusVM {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        $owners = @(Invoke-ForEach $PSCmdlet Node $Node '' { $item.Name })
-        Invoke-ForEach $PSCmdlet VM $Name '' {
-            if ($Node -and $item.Node -notin $owners) { return }
+        $owners = @(foreach ($item in Get-Selection $PSCmdlet Node $Node) { $item.Name })
+        foreach ($item in Get-Selection $PSCmdlet VM $Name) {
+            if ($Node -and $item.Node -notin $owners) { continue }
             if (-not $Tag -or @($item.Tags | Where-Object { $_ -in $Tag })) { $item }
         }
     }
@@ -42,7 +42,7 @@ function Get-ApusTemplate {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForEach $PSCmdlet Template $Name '' { $item }
+        Get-Selection $PSCmdlet Template $Name
     }
 }
 
