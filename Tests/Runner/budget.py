@@ -122,9 +122,11 @@ class ReleaseBudget:
         for step in sorted((step for step in self.plan.all_steps if "standard" not in step.sets), key=lambda step: step.name):
             if (result := results.get(step.name)) and result.verdict == "passed":
                 is_faster = step.name in self.rows and result.seconds < self.rows[step.name][1].seconds
-                if result.slowdown <= RECORDING_SLOWDOWN or is_faster and not step.resumable:
-                    if not (is_faster and step.resumable):
-                        self.rows[step.name] = len(step.tests), Cost(result.seconds, result.cpu)
+                is_exact = result.slowdown <= RECORDING_SLOWDOWN
+                replaces_record = not step.resumable if is_faster else is_exact
+                if replaces_record:
+                    self.rows[step.name] = len(step.tests), Cost(result.seconds, result.cpu)
+                if replaces_record or is_exact:
                     self.estimates.discard(step.name)
             if step.name in self.rows:
                 lines.append(format_row(step.name, *self.rows[step.name], step.name in self.estimates))
