@@ -10,7 +10,7 @@ TEST = SWIFT=$(SWIFT) Lab/test.sh
 # Debug programs are always in .build/debug. SWIFTPM_BUILD_DIR moves the release build.
 BUILD = $(or $(SWIFTPM_BUILD_DIR),.build)
 
-.PHONY: help setup build build-tests clean check format lint test test-changed test-backups qualify qualify-report soak compare-programs storm operation-storm site-storm site-soak simulate demo lab lab-down bench bench-publish package installer repository docs
+.PHONY: help setup build build-tests clean check format lint test test-changed test-backups qualify qualify-report soak compare-programs storm operation-storm site-storm site-soak simulate demo lab lab-down bench bench-compare bench-publish package installer repository docs
 
 help:
 	@echo "make setup    install missing Debian packages and create the system user (root)"
@@ -32,7 +32,8 @@ help:
 	@echo "make simulate simulate the cluster rules under faults: SEED=42 for one seed, SEEDS=1000 for a batch from SEED, STEPS=5000, STORM=log, cluster, failover, ceph, watchdog or checkpoint"
 	@echo "make demo     boot a VM from the SAN, migrate it and fail it over; STORAGE=ceph uses Ceph, KEEP=1 keeps the lab running, BIN=directory uses prebuilt programs"
 	@echo "make lab      start a lab of NODES=2 nodes, STORAGE=iscsi, ceph, mixed, nfs or local, PREFIX=$(PREFIX); \`apus lab down\` removes it"
-	@echo "make bench    run the default benchmarks (about 20 minutes), or continue an interrupted run; ONLY=name and SKIP=name select benchmarks, RUNS=12 sets the number of pairs"
+	@echo "make bench    run the default benchmarks (about 40 minutes), or continue an interrupted run; ONLY=name and SKIP=name select benchmarks, RUNS=12 sets the number of pairs"
+	@echo "make bench-compare measure the checkout against the commit BASE, in pairs; ONLY=name selects benchmarks, RUNS=12 sets the number of pairs"
 	@echo "make bench-publish write the newest run, or RESULTS=file, to Docs/performance.md and README.md"
 	@echo "make package  build packages for this Debian release in build-packages/; DEBIAN=trixie selects another release, BIN=directory uses prebuilt programs"
 	@echo "make installer build a bootable installer image from those packages in build-installer/; ANSWERS=file makes it unattended"
@@ -134,9 +135,14 @@ lab-down:
 	.build/debug/apus lab down --prefix $(PREFIX)
 
 bench:
-	@Lab/setup.sh bench
+	@Lab/setup.sh bench && Lab/setup.sh browser
 	$(RELEASE_BUILD)
 	Bench/run.py $(BUILD)/release/apus-bench --commit $(shell git rev-parse HEAD) --only $(ONLY) --skip $(SKIP) $(if $(RUNS),--runs $(RUNS))
+
+bench-compare:
+	@Lab/setup.sh bench && Lab/setup.sh browser
+	$(RELEASE_BUILD)
+	SWIFT=$(SWIFT) Bench/compare.sh "$(BASE)" $(addprefix --only ,$(ONLY)) $(if $(RUNS),--runs $(RUNS))
 
 bench-publish:
 	Bench/publish.py $(RESULTS)

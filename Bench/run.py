@@ -16,7 +16,8 @@ from pathlib import Path
 from records import CONTROL, PUBLISHED, ROOT, RUNS, BenchError, Origin, Record, Run, control_problem, load, reports, save
 
 # The files that can affect a measurement, as Git pathspecs.
-INPUTS = ["Package.swift", "Makefile", "Sources", "Lab", "Bench", f":!{PUBLISHED}", f":!{RUNS}", ":!*.md"]
+INPUTS = ["Package.swift", "Makefile", "Sources", "Lab", "Bench", "PowerShell", "OpenTofu", "Web",
+          f":!{PUBLISHED}", f":!{RUNS}", ":!*.md"]
 
 
 def digest(text: str) -> str:

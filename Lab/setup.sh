@@ -11,7 +11,7 @@
 #   package     only what builds the programs and their Debian packages
 #   installer   only what builds the installer image from those packages
 #   demo        only what `make demo` runs; ceph-demo adds Ceph
-#   node        only what a node of the lab runs; ceph-node adds Ceph
+#   node        only what a node of the lab runs; ceph-node adds Ceph, and bench-node libvirt
 #
 # --versions prints the installed versions of the set instead. Installing needs root and a network.
 set -euo pipefail
@@ -61,24 +61,25 @@ case ${1:-} in
     )
     [ "$1" = demo ] || packages+=("${ceph[@]}")
     ;;
-  bench) packages+=(etcd-server etcd-client tini) ;;
+  bench) packages+=(etcd-server etcd-client tini postgresql wamerican) ;;
   browser) packages+=(chromium chromium-driver python3-{pip,venv,setuptools,wheel} nodejs node-typescript oathtool) ;;
   files) packages+=(guestfish libguestfs-xfs linux-image-amd64) ;;
   directory) packages+=(samba-ad-dc samba-ad-provision slapd ldap-utils) ;;
   s3) packages+=(tinyproxy-bin) ;;
   package) packages=("${building[@]}" build-essential debhelper lintian apt-utils gnupg) ;;
   installer) packages=(mmdebstrap squashfs-tools xorriso dosfstools mtools cpio zstd python3) ;;
-  node | ceph-node)
+  node | ceph-node | bench-node)
     packages=(
       corosync cryptsetup-bin e2fsprogs fuse3 gdisk iproute2 iputils-ping kmod libiscsi7 libnbd0 libsqlite3-0 lsscsi nftables openssh-client
       ovmf perl procps qemu-system-x86 qemu-utils restic sg3-utils socat swtpm swtpm-tools udev
     )
-    [ "$1" = node ] || packages+=("${ceph[@]}")
+    [ "$1" != ceph-node ] || packages+=("${ceph[@]}")
+    [ "$1" != bench-node ] || packages+=(libvirt-daemon libvirt-daemon-driver-{qemu,secret} libvirt-clients qemu-block-extra openssl tini)
     ;;
   *) echo "make setup: \"$1\" is not a package set" >&2; sed -n 4,14p "$0" >&2; exit 64 ;;
 esac
 # These are for systems in which nothing runs.
-case ${1:-} in compiler | package | installer | node | ceph-node) runs=0 ;; *) runs=1 ;; esac
+case ${1:-} in compiler | package | installer | node | ceph-node | bench-node) runs=0 ;; *) runs=1 ;; esac
 die() { echo "make setup: $*" >&2; exit 1; }
 
 # dpkg-query fails if it does not know one of the packages, but still lists the others.

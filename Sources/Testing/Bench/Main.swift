@@ -21,6 +21,9 @@ struct Main: AsyncParsableCommand {
     @Option(help: "The number of pairs or runs, 1 to 100. A verdict needs at least 6. (default: depends on the benchmark)")
     var runs: Int?
     @Option(help: ArgumentHelp("Write the results to this file.", valueName: "file")) var output: String?
+    @Option(
+        help: ArgumentHelp("Compare with the programs of another commit in this directory, instead of the peer.", valueName: "directory"))
+    var baseline: String?
     @Flag(help: "Print the names of all benchmarks and exit.") var list = false
     @Flag(help: "Print the names of the default benchmarks and exit.") var listDefaults = false
 
@@ -28,6 +31,10 @@ struct Main: AsyncParsableCommand {
         if let runs, !(1...100).contains(runs) { throw ValidationError("--runs must be 1 to 100.") }
         for name in only where Benchmark(rawValue: name) == nil {
             throw ValidationError("There is no benchmark \"\(name)\". Available benchmarks: \(Benchmark.names).")
+        }
+        let comparable = Benchmark.comparable.map(\.rawValue)
+        if baseline != nil, let name = only.first(where: { !comparable.contains($0) }) {
+            throw ValidationError("\(name) cannot compare two commits. Use one of: \(comparable.joined(separator: ", ")).")
         }
     }
 
@@ -37,7 +44,8 @@ struct Main: AsyncParsableCommand {
             return
         }
         guard geteuid() == 0 else { throw ValidationError("The labs need root. Use sudo.") }
-        let wanted = only.isEmpty ? Benchmark.defaults : only.compactMap(Benchmark.init(rawValue:))
+        let defaults = Benchmark.defaults.filter { baseline == nil || Benchmark.comparable.contains($0) }
+        let wanted = only.isEmpty ? defaults : only.compactMap(Benchmark.init(rawValue:))
         let work = Task { try await measure(wanted) }
         let watch = Task {
             await StopSignal.wait()
@@ -58,7 +66,12 @@ struct Main: AsyncParsableCommand {
 
     /// - Returns: Whether everything could be measured; not whether the goals were met, which the table tells.
     private func measure(_ wanted: [Benchmark]) async throws -> Bool {
-        let settings = StageSettings(tools: try LabTools.find(), requestedRuns: runs, progress: { say($0) })
+        var settings = StageSettings(tools: try LabTools.find(), requestedRuns: runs, progress: { say($0) })
+        if let baseline {
+            // The lab and its client stay those of this commit.
+            settings.baseline = settings.tools
+            settings.baseline?.apusd = URL(filePath: baseline).appending(path: "apusd").path
+        }
         var report = Report(rows: [])
         var failed: [Benchmark] = []
         var machine = Machine()

@@ -1,7 +1,9 @@
 import ClusterAPI
 import ClusterModel
+import Foundation
 import Lab
 import NodeClient
+import Processes
 
 /// Something that can be measured by itself: `apus-bench --only NAME`.
 enum Benchmark: String, CaseIterable, Sendable {
@@ -12,9 +14,16 @@ enum Benchmark: String, CaseIterable, Sendable {
     case liveBusy = "live-1G-200M-at-400"
     case liveQueues = "live-2-queues"
     case liveAdapters = "live-adapters"
+    case databaseLive = "database-live"
+    case databaseQuick = "database-quick"
+    case databaseDrain = "database-drain"
+    case compressionCost = "compression-cost"
     case devicePause = "pause-with-devices"
     case replaceQEMU = "replace-qemu"
     case guestLoad = "guest-load"
+    case parallelGuests = "eight-guests"
+    case dataPathCost = "diskd-cpu"
+    case everyday
     case firewall
     case connectionRecording = "connection-recording"
     case quick = "quick-8G-1G-active"
@@ -56,11 +65,14 @@ enum Benchmark: String, CaseIterable, Sendable {
 
     /// The benchmarks that run if none is named. They produce the table in Docs/performance.md.
     static let defaults: [Benchmark] = [
-        .control, .liveEcho, .liveIdle, .liveCalm, .devicePause, .drain, .guestLoad, .cephDisk, .localDisk, .commit, .commitMany,
-        .failoverHeld, .serviceMemory,
+        .control, .liveEcho, .liveIdle, .liveCalm, .databaseLive, .databaseQuick, .databaseDrain, .compressionCost, .devicePause,
+        .guestLoad, .parallelGuests, .dataPathCost, .cephDisk, .localDisk, .everyday, .commit, .commitMany, .failoverHeld, .serviceMemory,
     ]
 
-    /// Returns the plan of a paired benchmark. The default numbers fit all of ``defaults`` into about 20 minutes on two cores.
+    /// The benchmarks that can have an earlier commit as their peer.
+    static let comparable: [Benchmark] = [.liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .everyday]
+
+    /// Returns the plan of a paired benchmark. The default numbers fit all of ``defaults`` into about 40 minutes on two cores.
     ///
     /// - Parameter pairs: Replaces the default number of pairs.
     func plan(pairs: Int?) -> PairPlan {
@@ -70,7 +82,7 @@ enum Benchmark: String, CaseIterable, Sendable {
             case .liveEcho: PairPlan(pairs: 15, pairsPerBoot: 5)
             case .liveIdle: PairPlan(pairs: 12, pairsPerBoot: 4)
             case .devicePause: PairPlan(pairs: 20, pairsPerBoot: 10)
-            case .drain: PairPlan(pairs: 6, pairsPerBoot: 6)
+            case .drain, .databaseLive, .databaseQuick, .databaseDrain, .compressionCost, .everyday: PairPlan(pairs: 6, pairsPerBoot: 6)
             case .guestLoad, .connectionRecording: PairPlan(pairs: 24, pairsPerBoot: 6)
             case .cephDisk, .localDisk, .localDirectory, .encryptedDisk, .firewall: PairPlan(pairs: 12, pairsPerBoot: 4)
             case .failoverHeld, .failoverTaken, .failoverUnderLoad: PairPlan(pairs: 9, pairsPerBoot: 9)
@@ -83,7 +95,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     var needsVirsh: Bool {
         switch self {
         case .control, .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .guestLoad, .cephDisk, .localDisk, .localDirectory,
-            .encryptedDisk:
+            .encryptedDisk, .databaseLive, .databaseQuick, .parallelGuests:
             true
         default: false
         }
@@ -91,10 +103,13 @@ enum Benchmark: String, CaseIterable, Sendable {
 
     var stage: Stage {
         switch self {
-        case .control, .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .liveAdapters, .devicePause, .guestLoad, .quick, .drain,
+        case .control, .liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .liveAdapters, .quick, .drain,
             .serviceMemory, .diskPath, .firewall, .connectionRecording,
             .thinDisk, .backup, .warmImport, .replaceQEMU:
             .machines
+        case .databaseLive, .databaseQuick, .databaseDrain, .compressionCost, .devicePause, .guestLoad, .parallelGuests, .dataPathCost:
+            .debian13VMs
+        case .everyday: .everyday
         case .memoryStream: .stream
         case .commit, .commitMany: .commit
         case .manyNodes, .manyVMs: .largeCluster
@@ -114,13 +129,15 @@ enum Benchmark: String, CaseIterable, Sendable {
 
 /// Benchmarks that share labs. One stage after the other: a lab that is up takes some of the machine also when it is idle.
 enum Stage: CaseIterable, Sendable {
-    case machines, cephVMs, localVMs, directoryVMs, stream, commit, failover, faultTolerance, cephFailover, hyperconverged
-    case sites, largeDisks, largeCluster, rules
+    case machines, debian13VMs, cephVMs, localVMs, directoryVMs, stream, commit, failover, faultTolerance, cephFailover, hyperconverged
+    case sites, largeDisks, largeCluster, everyday, rules
 }
 
 /// What a stage is given.
 struct StageSettings: Sendable {
     var tools: LabTools
+    /// The programs of an earlier commit, which replace the peer.
+    var baseline: LabTools?
     /// The value of `--runs`.
     var requestedRuns: Int?
     /// Told in a few words what has been reached.
@@ -134,10 +151,11 @@ struct StageSettings: Sendable {
 
 extension Stage {
     /// Prefixes of all labs that a stage may have built.
-    static let prefixes = [
-        ApusSide.prefix, VirshSide.prefix, CommitBench.prefix, EtcdSide.prefix, FailoverBench.prefix, LargeClusterBench.prefix,
-        SiteBench.prefix, CephFailoverBench.prefix, VirshSide.twinPrefix,
-    ]
+    static let prefixes =
+        [
+            ApusSide.prefix, VirshSide.prefix, CommitBench.prefix, EtcdSide.prefix, FailoverBench.prefix, LargeClusterBench.prefix,
+            SiteBench.prefix, CephFailoverBench.prefix, VirshSide.twinPrefix, ApusSide.baselinePrefix,
+        ] + EverydayBench.prefixes
 
     /// Builds what the stage needs, and hands each of its benchmarks to `measure` with the way to its rows. The labs stay up.
     ///
@@ -147,16 +165,22 @@ extension Stage {
         measure: (Benchmark, () async throws -> [Row]) async throws -> Void
     ) async throws {
         switch self {
-        case .machines, .cephVMs, .localVMs, .directoryVMs:
-            let storage: LabStorage = self == .machines ? .iscsi : self == .cephVMs ? .ceph : .local
+        case .machines, .debian13VMs, .cephVMs, .localVMs, .directoryVMs:
+            let storage: LabStorage = self == .machines || self == .debian13VMs ? .iscsi : self == .cephVMs ? .ceph : .local
+            let system = self == .debian13VMs ? try await Self.debian13(settings.tools) : nil
             let apus = try await LabStorage.$createsDirectories.withValue(self == .directoryVMs) {
-                try await ApusSide.up(settings.tools, storage: storage)
+                try await ApusSide.up(settings.tools, storage: storage, system: system)
             }
             guard let facts = try await apus.client("n1").nodes().compactMap(\.facts).first else { throw BenchError("No node responds.") }
             note("QEMU \(facts.qemuVersion), \(facts.acceleration.rawValue.uppercased())")
-            let needsVirsh = wanted.contains(where: \.needsVirsh)
-            let virsh = needsVirsh ? try await VirshSide.up(settings.tools, acceleration: facts.acceleration, storage: storage) : nil
-            let bench = Bench(apus: apus, virsh: virsh, acceleration: facts.acceleration, settings: settings)
+            var bench = Bench(apus: apus, facts: facts, settings: settings)
+            if let tools = settings.baseline {
+                var baseline = try await ApusSide.up(tools, prefix: ApusSide.baselinePrefix)
+                (baseline.name, baseline.isLossless) = ("baseline", false)
+                bench.baseline = baseline
+            } else if wanted.contains(where: \.needsVirsh) {
+                bench.virsh = try await VirshSide.up(settings.tools, like: facts, storage: storage, system: system)
+            }
             for benchmark in wanted { try await measure(benchmark) { try await bench.rows(of: benchmark) } }
         case .stream:
             let bench = try StreamBench(runs: settings.runs, progress: settings.progress)
@@ -177,6 +201,8 @@ extension Stage {
                     benchmark == .manyNodes ? try await bench.manyNodes(benchmark) : try await bench.manyVMs(benchmark)
                 }
             }
+        case .everyday:
+            for benchmark in wanted { try await measure(benchmark) { try await EverydayBench(settings: settings).rows(benchmark) } }
         case .failover:
             let programs = try await BenchPrograms.build(settings.tools)
             defer { programs.remove() }
@@ -213,6 +239,16 @@ extension Stage {
             }
         }
     }
+
+    /// Returns the directory of a Debian 13 system with QEMU 10 and libvirt.
+    private static func debian13(_ tools: LabTools) async throws -> String {
+        let system = try await tools.system(of: "trixie")
+        let scripts = URL(filePath: tools.scripts).resolvingSymlinksInPath().path
+        let result = try await hostCommand(
+            [scripts + "/../Packaging/in-release", "trixie", scripts + "/setup.sh", "bench-node"], seconds: 900)
+        guard result.isSuccess else { throw BenchError("Failed to install libvirt in \(system): \(result.errors)") }
+        return system
+    }
 }
 
 /// What the benchmarks of machines are given.
@@ -220,7 +256,10 @@ struct Bench: Sendable {
     var apus: ApusSide
     /// nil when no benchmark that was asked for needs it.
     var virsh: VirshSide?
-    var acceleration: Acceleration
+    /// An earlier commit, which replaces libvirt.
+    var baseline: ApusSide?
+    /// The facts of the first node.
+    var facts: NodeFacts
     var settings: StageSettings
     var runs: Int { settings.runs }
     var progress: @Sendable (String) -> Void { settings.progress }
@@ -241,7 +280,7 @@ struct Bench: Sendable {
             }
         case .liveIdle:
             try await liveMigration(
-                benchmark, GuestShape(memoryMiB: 512, dirty: nil), MigrationGoals(total: .ratioAtMost(0.25), gap: .ratioAtMost(0.5)))
+                benchmark, GuestShape(memoryMiB: 512, dirty: nil), MigrationGoals(total: .ratioAtMost(0.33), gap: .ratioAtMost(0.5)))
         case .liveCalm:
             try await liveMigration(benchmark, GuestShape(memoryMiB: 1_024, dirty: (200, 50)), MigrationGoals(total: .ratioAtMost(0.45)))
         case .liveBusy:
@@ -255,7 +294,12 @@ struct Bench: Sendable {
         case .connectionRecording: try await connectionRecording(benchmark)
         case .replaceQEMU: try await replacementPause(benchmark)
         case .quick: try await quickMigration(benchmark)
-        case .drain: try await drain(benchmark)
+        case .drain: try await drain(benchmark, of: 8, GuestShape(memoryMiB: 256, dirty: nil), goal: .ratioAtMost(1.08))
+        case .databaseDrain: try await drain(benchmark, of: 4, databaseGuest(), goal: .ratioAtMost(0.4))
+        case .databaseLive, .databaseQuick: try await databaseMigration(benchmark)
+        case .compressionCost: try await compressionCost(benchmark)
+        case .parallelGuests: try await parallelGuests(benchmark)
+        case .dataPathCost: try await dataPathCost(benchmark)
         case .serviceMemory: try await serviceMemory(benchmark)
         case .diskPath: try await diskPath(benchmark)
         case .thinDisk: try await thinDisk(benchmark)

@@ -26,7 +26,7 @@ extension Bench {
         return "nbd+unix:///\(machine.definition.id.uuidString.lowercased())/root?socket=/run/apus/diskd/nbd.sock"
     }
 
-    private func exportFile(of machine: VirtualMachine, on node: LabNode) -> URL {
+    func exportFile(of machine: VirtualMachine, on node: LabNode) -> URL {
         URL(filePath: node.runtimeFolder + "/diskd/exports/\(machine.definition.id.uuidString.lowercased()).json")
     }
 
@@ -56,9 +56,11 @@ extension Bench {
         return rows
     }
 
-    /// For 10,000 requests; the machine's disk is larger than they reach.
+    /// The requests of one run of `qemu-img bench`. The disk of the VM is larger than they reach.
+    static let requestCount = 10_000
+
     func seconds(_ image: String, _ isWrite: Bool, _ depth: Int, _ node: LabNode, format: String = "raw") async throws -> Double {
-        let words = ["qemu-img", "bench", "-f", format, "-t", "none", "-s", "4096", "-c", "10000", "-d", String(depth)]
+        let words = ["qemu-img", "bench", "-f", format, "-t", "none", "-s", "4096", "-c", "\(Self.requestCount)", "-d", String(depth)]
         let output = try await node.member.check(words + (isWrite ? ["-w", image] : [image]), seconds: 120)
         // "Run completed in 1.234 seconds."
         guard let number = output.split(separator: " ").compactMap({ Double($0) }).last else {

@@ -8,18 +8,18 @@ extension Bench {
     /// The link of the drain. It is slow enough that two emulating cores keep it busy, so the row does not follow the CPU's speed.
     private static let drainRate = "250Mbit"
 
-    /// Drains a node of eight idle VMs over a limited link, back and forth.
+    /// Drains a node of its VMs over a limited link, back and forth.
     ///
     /// The peer is the time in which one TCP connection on that link would carry the bytes that QEMU sent, without compression.
-    func drain(_ benchmark: Benchmark) async throws -> [Row] {
-        let names = try (1...8).map { try VMName("idle\($0)") }
+    func drain(_ benchmark: Benchmark, of count: Int, _ guest: GuestShape, goal: Goal) async throws -> [Row] {
+        let names = try (1...count).map { try VMName("idle\($0)") }
         var sampler = PairSampler<DrainSample, Double>(benchmark.rawValue, progress: progress) {
             "\($0.bytes >> 20) MiB in \(shortNumber($0.seconds)) s, \(shortNumber($0.cpuPercent))% CPU; line rate \(shortNumber($1)) Mbit/s"
         }
         try await overLimitedLink(Self.drainRate) {
             for count in plan(benchmark).boots {
                 try await withCleanup {
-                    for (number, name) in names.enumerated() { try await bootIdle(name, number: number + 1) }
+                    for (number, name) in names.enumerated() { try await bootIdle(name, guest, number: number + 1) }
                     var route = Route()
                     try await sampler.measure(
                         count, ours: { try await drain(names, &route) },
@@ -31,7 +31,7 @@ extension Bench {
         }
         let pairs = sampler.pairs.map { $0.values { drain, megabits in (drain.seconds, Double(drain.bytes) * 8 / (megabits * 1e6)) } }
         return [
-            try Row(benchmark.rawValue, unit: "s", better: .lower, peer: "line rate", pairs: pairs, goal: .ratioAtMost(1.08)),
+            try Row(benchmark.rawValue, unit: "s", better: .lower, peer: "line rate", pairs: pairs, goal: goal),
             try Row(benchmark.rawValue + "-cpu", unit: "% of all cores", ours: sampler.pairs.map(\.ours.cpuPercent)),
         ]
     }
@@ -67,13 +67,13 @@ extension Bench {
         return DrainSample(seconds: seconds, bytes: records.compactMap(\.uncompressedBytes).reduce(0, +), cpuPercent: cpuPercent)
     }
 
-    private func bootIdle(_ name: VMName, number: Int) async throws {
+    private func bootIdle(_ name: VMName, _ shape: GuestShape, number: Int) async throws {
         let client = try apus.client("n1")
-        let shape = GuestShape(memoryMiB: 256, dirty: nil)
         let definition = try apus.definition(name.rawValue, shape, mac: String(format: "52:54:00:77:05:%02x", number))
         _ = try await client.createMachine(CreateMachineRequest(definition: definition))
         _ = try await client.startMachine(name)
-        try await GuestConsole(try apus.lab.node("n1").runtimeFolder + "/machines/\(name)/serial.log").wait(for: shape.readySign)
+        try await GuestConsole(try apus.lab.node("n1").runtimeFolder + "/machines/\(name)/serial.log").wait(
+            for: shape.readySign, seconds: 300)
     }
 
     private func removeIdle(_ name: VMName) async throws {

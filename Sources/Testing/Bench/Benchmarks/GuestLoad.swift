@@ -7,7 +7,7 @@ extension Bench {
         let virsh = isEncrypted ? try await requireVirsh(benchmark).withLUKSDisk() : try requireVirsh(benchmark)
         let guest = GuestShape(memoryMiB: 512, dirty: nil, servesLoad: true, isEncrypted: isEncrypted)
         let storage = apus.lab.description.storage
-        let metrics = LoadMetric.all(on: storage, diskGoal: .ratioAtLeast(benchmark.stage == .directoryVMs ? 0.95 : 0.8))
+        let metrics = LoadMetric.all(on: storage, diskGoal: .ratioAtLeast(benchmark.stage == .directoryVMs ? 0.95 : 0.9))
         let prefix = isEncrypted ? "encrypted" : benchmark == .localDirectory ? "directory" : storage.hasSAN ? "guest" : "\(storage)"
         func rates(_ side: some Side) async throws -> [String: Double] {
             try await side.whileRunning { try await LoadMetric.rates(of: metrics, in: side.lab) }
@@ -53,8 +53,10 @@ struct LoadMetric {
     }
 
     /// Measures the running guest of a lab, and returns the rates by key.
-    static func rates(of metrics: [LoadMetric], in lab: Lab) async throws -> [String: Double] {
-        let command = [lab.tools.client, "load", GuestShape.address, "--seconds", "0.2"] + metrics.flatMap { ["--only", $0.key] }
+    static func rates(
+        of metrics: [LoadMetric], in lab: Lab, at address: String = GuestShape.address, seconds: Double = 0.2
+    ) async throws -> [String: Double] {
+        let command = [lab.tools.client, "load", address, "--seconds", "\(seconds)"] + metrics.flatMap { ["--only", $0.key] }
         return try decode(await lab.client.exec(command, seconds: 300), "apus-lab-client load")
     }
 

@@ -113,7 +113,7 @@ struct LargeDiskLab: Sendable {
         for lab in sites.sites {
             try await lab.san.check(["sh", "-ec", #"sync "$0"; dd if="$0" iflag=nocache count=0"#, lab.backingFile(lun: 2)], seconds: 600)
         }
-        let services = labs.flatMap(\.nodes).map(ServiceUsage.init)
+        let services = labs.flatMap(\.nodes).map { ServiceUsage(node: $0) }
         for service in services { try service.resetPeakMemory() }
         let before = try await bytesFromSAN()
         let seconds = try await timed(work)

@@ -11,16 +11,16 @@ extension Bench {
     /// Linux retransmits a lost TCP request after 200 ms at the earliest.
     private static let retransmissionMilliseconds = 200.0
 
-    /// Migrates the same guest with Apus and with `virsh migrate --tls`.
+    /// Migrates the same guest with Apus and with `virsh migrate --tls` or the baseline.
     func liveMigration(_ benchmark: Benchmark, _ guest: GuestShape, _ goals: MigrationGoals = MigrationGoals()) async throws -> [Row] {
-        let peer = try requireVirsh(benchmark).encrypted
+        let peer: any Side = try baseline ?? requireVirsh(benchmark).encrypted
         let pairs = try await migrationPairs(benchmark.rawValue, guest, plan(benchmark), ours: apus, peer: peer)
         func row(
             _ suffix: String, _ unit: String, _ goal: Goal?, of pairs: [Pair<Trial, Trial>], _ value: (Trial) throws -> Double
         ) throws -> Row {
             try Row(
                 benchmark.rawValue + suffix, unit: unit, better: .lower, peer: peer.name, pairs: pairs.map { try $0.value(value) },
-                goal: goal)
+                goal: baseline == nil ? goal : .level)
         }
         // The gap of libvirt has two modes, and a median shows only one of them.
         let modes = Dictionary(grouping: pairs) { $0.peer.traffic.tcpGap < Self.retransmissionMilliseconds ? "-gap-short" : "-gap-long" }
@@ -34,7 +34,7 @@ extension Bench {
     /// Checks the instrument: compares two libvirt labs with each other, and then delays the command in one of them by 15%.
     func controls(_ benchmark: Benchmark, _ guest: GuestShape) async throws -> [Row] {
         let peer = try requireVirsh(benchmark).encrypted
-        var twin = try await VirshSide.up(settings.tools, acceleration: acceleration, prefix: VirshSide.twinPrefix).encrypted
+        var twin = try await VirshSide.up(settings.tools, like: facts, prefix: VirshSide.twinPrefix).encrypted
         func row(_ suffix: String) async throws -> Row {
             let name = benchmark.rawValue + suffix
             let pairs = try await migrationPairs(name, guest, plan(benchmark), ours: twin, peer: peer)
@@ -53,16 +53,12 @@ extension Bench {
             "\(side.name) \(shortNumber(trial.move.seconds)) s, pause \(trial.move.blackoutMilliseconds.map(shortNumber) ?? "?") ms, "
                 + "gap \(shortNumber(trial.traffic.tcpGap)) ms, \(trial.traffic.lostDatagrams) datagrams lost"
         }
-        func migrate(_ side: some Side, _ route: inout Route) async throws -> Trial {
-            defer { route = route.reversed }
-            return try await side.whileRunning(on: route.source, endingOn: route.destination) { try await side.trial(of: guest, route) }
-        }
         var sampler = PairSampler<Trial, Trial>(name, progress: progress) { "\(describe($0, ours)); \(describe($1, peer))" }
         for count in plan.boots {
             var (ourRoute, peerRoute) = (Route(), Route())
             try await withPausedGuests(guest, ours, peer) {
                 try await sampler.measure(
-                    count, ours: { try await migrate(ours, &ourRoute) }, peer: { try await migrate(peer, &peerRoute) })
+                    count, ours: { try await ours.migrate(guest, &ourRoute) }, peer: { try await peer.migrate(guest, &peerRoute) })
             }
         }
         return sampler.pairs

@@ -14,8 +14,9 @@ extension Bench {
     /// Runs `body` while the migration network is limited to a rate.
     func overLimitedLink<Result>(_ rate: String, _ body: () async throws -> Result) async throws -> Result {
         guard let limit = BitRate(rate) else { throw BenchError("\(rate) is not a valid rate.") }
-        try await apus.lab.limit(to: limit)
-        return try await withCleanup(body) { try await apus.lab.limit(to: nil) }
+        let labs = [apus.lab, virsh?.lab].compactMap(\.self)
+        for lab in labs { try await lab.limit(to: limit) }
+        return try await withCleanup(body) { for lab in labs { try await lab.limit(to: nil) } }
     }
 
     private func limitedQuickMigration(_ benchmark: Benchmark) async throws -> [Row] {

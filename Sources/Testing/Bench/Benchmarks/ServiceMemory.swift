@@ -43,9 +43,10 @@ extension Bench {
     }
 }
 
-/// The CPU and memory usage of `apusd` on a lab node.
+/// The CPU and memory usage of a service on a lab node.
 struct ServiceUsage: Sendable {
     let node: LabNode
+    var program = "apusd"
 
     /// What the service did in one period.
     struct Activity {
@@ -99,15 +100,15 @@ struct ServiceUsage: Sendable {
             .compactMap { Double($0.filter(\.isNumber)) }
     }
 
-    private func services() -> [Int32] { node.member.processes(named: "apusd") }
+    private func services() -> [Int32] { node.member.processes(named: program) }
 
     /// The CPU time of the node service, including threads that have exited.
-    private func processorTime() throws -> Duration {
+    func processorTime() throws -> Duration {
         try services().reduce(.zero) { sum, process in
             var clock = clockid_t()
             var time = timespec()
             guard clock_getcpuclockid(process, &clock) == 0, clock_gettime(clock, &time) == 0 else {
-                throw BenchError("apusd on node \(node.name) exited during the measurement.")
+                throw BenchError("\(program) on node \(node.name) exited during the measurement.")
             }
             return sum + .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
         }

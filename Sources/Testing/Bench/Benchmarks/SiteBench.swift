@@ -80,7 +80,7 @@ struct SiteBench: Sendable {
         let shape = GuestShape(memoryMiB: 512, dirty: nil, diskWorkloads: ["apus.writes=/dev/vda"])
         var (ours, peers): ([Double], [Double]) = ([], [])
         // The tools run one after the other, so that replication does not slow down libvirt.
-        let virsh = try await VirshSide.up(settings.tools, acceleration: facts.acceleration)
+        let virsh = try await VirshSide.up(settings.tools, like: facts)
         try await fill(virsh.lab, offset: 0, byteCount: 8 << 30)
         for run in 1...settings.runs {
             peers.append(try await virsh.withGuest(shape) { try await virsh.moveWithStorage(shape).seconds })

@@ -7,22 +7,30 @@ import NodeClient
 /// Apus in a lab: a cluster of two nodes with a witness disk, machines on the SAN, memory over mutual TLS.
 struct ApusSide: Side {
     static let prefix = "bapus"
+    /// The lab of an earlier commit.
+    static let baselinePrefix = "bbase"
     let lab: Lab
     let guest: LabGuest
     /// The command line tool that is measured.
     let command: String
-    var name: String { "apus \(ApusVersion.current)" }
-    var isLossless: Bool { true }
+    var name = "apus \(ApusVersion.current)"
+    var isLossless = true
+    var identity = GuestIdentity()
+    /// Further options of `apus vm migrate`.
+    var migrationOptions: [String] = []
 
     /// Builds the lab and makes the first volume. A lab with local storage has one node.
-    static func up(_ tools: LabTools, storage: LabStorage = .iscsi) async throws -> ApusSide {
+    ///
+    /// - Parameter system: The directory of another Debian release for the nodes.
+    static func up(_ tools: LabTools, storage: LabStorage = .iscsi, system: String? = nil, prefix: String = prefix) async throws -> ApusSide
+    {
         let command = (tools.apusd as NSString).deletingLastPathComponent + "/apus"
         guard access(command, X_OK) == 0 else { throw BenchError("\(command) is missing; `make bench` builds it.") }
         let guest = try await LabGuest.build(tools)
         // Room for the largest machine; only what is written takes any.
         let disks = LabDisk.standard.map { $0.byteCount < 1 << 30 ? $0 : LabDisk(product: $0.product, byteCount: 24 << 30) }
         let description = try LabDescription(prefix: prefix, nodeCount: storage == .local ? 1 : 2, disks: disks, storage: storage)
-        let lab = try await LabBuilder(description, tools: tools, nodes: .unjoined).up()
+        let lab = try await LabBuilder(description.using(system), tools: tools, nodes: .unjoined).up()
         let side = ApusSide(lab: lab, guest: guest, command: command)
         try await lab.formCluster()
         try await lab.makeVolume()
@@ -41,7 +49,7 @@ struct ApusSide: Side {
             name: try VMName(name), id: UUID(), memoryMiB: shape.memoryMiB, vcpus: shape.queues, cpuModel: GuestShape.cpuModel,
             machineType: GuestShape.machineType,
             firmware: .kernel(
-                path: shape.echoKernel ?? guest.kernel, initrd: shape.echoKernel == nil ? guest.initrd : nil,
+                path: shape.echoKernel ?? guest.kernel, initrd: shape.echoKernel == nil ? shape.databaseInitrd ?? guest.initrd : nil,
                 commandLine: LabGuest.commandLine(options: shape.options)),
             disks: [VMDisk(name: "root", byteCount: UInt64(GuestShape.diskMiB) << 20)],
             interfaces: [adapter])
@@ -49,7 +57,7 @@ struct ApusSide: Side {
 
     func boot(_ shape: GuestShape) async throws {
         let client = try client("n1")
-        var definition = try definition(GuestShape.name, shape)
+        var definition = try definition(identity.name, shape, mac: identity.mac)
         if shape.hasSharedMemory { definition.hasSharedMemory = true }
         if shape.isEncrypted {
             let key = AddEncryptionKeyRequest(key: Secret(GuestShape.diskKey), isCurrent: true)
@@ -58,8 +66,8 @@ struct ApusSide: Side {
         }
         _ = try await client.createMachine(CreateMachineRequest(definition: definition))
         _ = try await client.startMachine(definition.name)
-        let console = GuestConsole(try lab.node("n1").runtimeFolder + "/machines/\(GuestShape.name)/serial.log")
-        try await console.wait(for: shape.readySign)
+        let console = GuestConsole(try lab.node("n1").runtimeFolder + "/machines/\(identity.name)/serial.log")
+        try await console.wait(for: shape.readySign, seconds: 300)
         guard shape.adapterModel != .virtio else { return }
         // An emulated adapter negotiates its link for some seconds.
         try await waitUntil("the guest responds") { try await lab.guestResponds(at: GuestShape.address) }
@@ -84,7 +92,8 @@ struct ApusSide: Side {
     }
 
     func move(_ guest: GuestShape, _ route: Route) async throws -> Move {
-        try await move(from: route.source, to: route.destination, ["--max-downtime", "\(guest.maxDowntimeMilliseconds)ms"])
+        let kind = guest.migratesQuickly ? ["--quick"] : ["--max-downtime", "\(guest.maxDowntimeMilliseconds)ms"]
+        return try await move(from: route.source, to: route.destination, kind + migrationOptions)
     }
 
     func move(_ vm: String = GuestShape.name, from source: String, to destination: String, _ options: [String]) async throws -> Move {
@@ -94,7 +103,9 @@ struct ApusSide: Side {
         let took = ContinuousClock.now - start
         let status: MigrationStatus = try decode(result, "apus vm migrate")
         let pause = try await timestamp("resumedAt", of: status.id, on: destination) - timestamp("stoppedAt", of: status.id, on: source)
-        return Move(seconds: took / .seconds(1), blackoutMilliseconds: pause / 1_000, transferredBytes: status.record?.transferredBytes)
+        return Move(
+            seconds: took / .seconds(1), blackoutMilliseconds: pause / 1_000, transferredBytes: status.record?.transferredBytes,
+            uncompressedBytes: status.record?.uncompressedBytes)
     }
 
     /// Reads the time of a QEMU event, in microseconds, from the log of a node. The nodes of a lab share one clock.
@@ -111,7 +122,7 @@ struct ApusSide: Side {
     }
 
     func setPaused(_ isPaused: Bool, on node: String) async throws {
-        try await run(["vm", isPaused ? "pause" : "resume", GuestShape.name], on: node)
+        try await run(["vm", isPaused ? "pause" : "resume", identity.name], on: node)
     }
 
     /// Runs `apus` on a node.
@@ -121,8 +132,17 @@ struct ApusSide: Side {
 
     func remove() async throws {
         let client = try client("n1")
-        let name = try VMName(GuestShape.name)
+        let name = try VMName(identity.name)
         if try await client.machine(name).state != .stopped { _ = try await client.stopMachine(name, force: true) }
         try await client.call(Endpoints.purgeMachine, name)
+    }
+}
+
+extension LabDescription {
+    /// Returns this lab with the programs of another Debian release on all nodes; nil keeps those of the host.
+    func using(_ system: String?) -> LabDescription {
+        var description = self
+        description.systems = system.map { system in Dictionary(uniqueKeysWithValues: nodes.map { ($0, system) }) }
+        return description
     }
 }

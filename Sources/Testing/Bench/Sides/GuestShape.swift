@@ -1,4 +1,5 @@
 import ClusterModel
+import Foundation
 
 /// A guest to be moved. Both sides run the same kernel, initramfs and processor model with the same devices.
 struct GuestShape: Sendable {
@@ -19,6 +20,10 @@ struct GuestShape: Sendable {
     var maxDowntimeMilliseconds = 300
     /// Kernel options that make the guest write to its disks.
     var diskWorkloads: [String] = []
+    /// Whether the guest is paused for the whole migration.
+    var migratesQuickly = false
+    /// The initramfs of `Lab/guest/database.sh`; nil for a guest without PostgreSQL.
+    var databaseInitrd: String?
     /// The kernel of ``EchoGuest``; nil boots Linux.
     var echoKernel: String?
 
@@ -32,14 +37,23 @@ struct GuestShape: Sendable {
     /// UDP echo ports, one for each queue.
     var echoPorts: [Int] { queues == 1 ? [7] : (0..<queues).map { 7_000 + $0 } }
     /// What its console says when it is ready to be moved.
-    var readySign: String { dirty != nil ? "FILLED" : servesLoad ? "LOAD ready" : "BOOTED" }
+    var readySign: String { databaseInitrd != nil ? "DATABASE" : dirty != nil ? "FILLED" : servesLoad ? "LOAD ready" : "BOOTED" }
 
-    static let name = "bench"
-    static let mac = "52:54:00:77:01:0a"
-    static let address = "10.77.1.10"
+    static let name = GuestIdentity().name
+    static let mac = GuestIdentity().mac
+    static let address = GuestIdentity().address
     static let cpuModel = "Nehalem"
     static let machineType = "pc-q35-7.2"
     static let diskMiB = 64
     /// The key of an encrypted disk, which holds only test data.
     static let diskKey = String(repeating: "be", count: 32)
+}
+
+/// The name and the addresses of one of the guests of a ``Side``.
+struct GuestIdentity: Sendable {
+    var number = 0
+
+    var name: String { number == 0 ? "bench" : "bench\(number)" }
+    var mac: String { String(format: "52:54:00:77:01:%02x", 10 + number) }
+    var address: String { "10.77.1.\(10 + number)" }
 }

@@ -16,6 +16,7 @@ struct Move: Hashable, Sendable {
     /// The time from the guest's stop on the source until it resumes on the destination.
     var blackoutMilliseconds: Double?
     var transferredBytes: UInt64?
+    var uncompressedBytes: UInt64?
 
     /// The pause in milliseconds.
     func pause() throws(BenchError) -> Double {
@@ -35,6 +36,8 @@ protocol Side: Sendable {
     /// Name and version, as in the table.
     var name: String { get }
     var lab: Lab { get }
+    /// The guest that the methods refer to.
+    var identity: GuestIdentity { get set }
     /// Whether a datagram that is lost in a migration fails the benchmark.
     var isLossless: Bool { get }
     /// Starts the guest on the first node and waits until it is ready.
@@ -60,6 +63,12 @@ extension Side {
         // A late retransmission belongs to the migration that caused it.
         try await Task.sleep(for: .milliseconds(guest.echoKernel == nil ? 700 : 300))
         return Trial(move: move, traffic: try await traffic.end())
+    }
+
+    /// Runs a trial with the paused guest, and reverses the route.
+    func migrate(_ guest: GuestShape, _ route: inout Route) async throws -> Trial {
+        defer { route = route.reversed }
+        return try await whileRunning(on: route.source, endingOn: route.destination) { try await trial(of: guest, route) }
     }
 
     /// Resumes the paused guest for the duration of `body`, so that it takes no CPU time from the other side.

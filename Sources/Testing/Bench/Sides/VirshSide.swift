@@ -2,6 +2,7 @@ import ClusterModel
 import Executors
 import Foundation
 import Lab
+import QEMU
 
 /// `virsh migrate --live` between two libvirtd in a lab like ours, with the guest's disk on the SAN. Without TLS, which is how libvirt moves
 /// memory unless told otherwise, and with it.
@@ -12,7 +13,7 @@ struct VirshSide: Side {
     /// Reaps an exited QEMU at once, as systemd does on a real host. `virsh migrate` waits until the source's process is gone, and the
     /// init process of a container can take seconds to reap it.
     private static let subreaper = ["/usr/bin/tini", "-s", "--"]
-    var name: String { "virsh \(version)\(usesTLS ? " --tls" : "")" }
+    var name: String { "virsh \(version)\(usesTLS ? " --tls" : "")\(compression.map { ", \($0)" } ?? "")" }
     let version: String
     let lab: Lab
     private let hypervisor: Hypervisor
@@ -23,15 +24,35 @@ struct VirshSide: Side {
     /// A delay at the start of each measured migration, for the control that must come out behind.
     var plantedDelay: Duration?
     var isLossless: Bool { false }
+    var identity = GuestIdentity()
+    /// nil for libvirt's default, which is one uncompressed connection.
+    var compression: Compression?
+
+    /// Parallel connections with zstd, which need libvirt 9.4.
+    struct Compression: Sendable, CustomStringConvertible {
+        var connections: Int
+        var level: Int
+
+        var description: String { "\(connections) × zstd \(level)" }
+        fileprivate var options: [String] {
+            [
+                "--parallel", "--parallel-connections", "\(connections)", "--compressed", "--comp-methods", "zstd", "--comp-zstd-level",
+                "\(level)",
+            ]
+        }
+    }
 
     /// The parts of a domain that depend on the acceleration.
     private struct Hypervisor {
         var domainType: String
         var emulator: String
         var features = ""
+        /// Apus gives the disks an I/O thread on the same QEMU versions.
+        var hasIOThread: Bool
 
-        init(_ acceleration: Acceleration, scripts: String) {
-            switch acceleration {
+        init(_ facts: NodeFacts, scripts: String) {
+            hasIOThread = IOThread.isSupported(byQEMU: facts.qemuVersion)
+            switch facts.acceleration {
             case .kvm: (domainType, emulator) = ("kvm", "/usr/bin/qemu-system-x86_64")
             case .tcg:
                 // The same memory size and translation cache as Apus uses under TCG.
@@ -44,18 +65,20 @@ struct VirshSide: Side {
     /// Builds a lab of bare nodes and starts libvirtd on each. Returns when both have found out what their QEMU can do, which
     /// libvirt does only once.
     ///
-    /// - Parameter acceleration: The one that Apus uses on this host.
+    /// - Parameters:
+    ///   - facts: Those of a node of Apus, with the same QEMU.
+    ///   - system: The directory of another Debian release for the nodes.
     static func up(
-        _ tools: LabTools, acceleration: Acceleration, storage: LabStorage = .iscsi, prefix: String = prefix
+        _ tools: LabTools, like facts: NodeFacts, storage: LabStorage = .iscsi, system: String? = nil, prefix: String = prefix
     ) async throws -> VirshSide {
         let scripts = (tools.scripts as NSString).deletingLastPathComponent + "/Bench"
-        let (script, hypervisor) = (scripts + "/libvirt-node.sh", Hypervisor(acceleration, scripts: scripts))
+        let (script, hypervisor) = (scripts + "/libvirt-node.sh", Hypervisor(facts, scripts: scripts))
         guard access(script, X_OK) == 0 else { throw BenchError("\(script) is missing. Run the benchmark from the source tree.") }
         for program in ["/usr/bin/virsh", "/usr/sbin/libvirtd", subreaper[0]] where access(program, X_OK) != 0 {
             throw BenchError("\(program) is missing; `make bench` installs it.")
         }
         let guest = try await LabGuest.build(tools)
-        let lab = try await LabBuilder(LabDescription(prefix: prefix, storage: storage), tools: tools, nodes: .bare).up()
+        let lab = try await LabBuilder(LabDescription(prefix: prefix, storage: storage).using(system), tools: tools, nodes: .bare).up()
         try await makeAuthority(lab)
         let daemons = try lab.nodes.map { try $0.start(subreaper + [script, $0.address(on: .migration) ?? ""], seconds: 7_200) }
         for node in lab.nodes { try await waitForLibvirt(node, hypervisor) }
@@ -125,17 +148,17 @@ struct VirshSide: Side {
 
     func boot(_ shape: GuestShape) async throws {
         let node = try lab.node("n1")
-        try domain(shape).write(toFile: node.runtimeFolder + "/\(GuestShape.name).xml", atomically: true, encoding: .utf8)
-        let console = node.runtimeFolder + "/serial.log"
+        try domain(shape).write(toFile: node.runtimeFolder + "/\(identity.name).xml", atomically: true, encoding: .utf8)
+        let console = node.runtimeFolder + "/\(identity.name).log"
         try? FileManager.default.removeItem(atPath: console)
-        try await Self.virsh(node, ["create", "/run/apus/\(GuestShape.name).xml"])
-        try await GuestConsole(console).wait(for: shape.readySign)
+        try await Self.virsh(node, ["create", "/run/apus/\(identity.name).xml"])
+        try await GuestConsole(console).wait(for: shape.readySign, seconds: 300)
     }
 
-    private func migrateArguments(_ route: Route = Route()) throws -> [String] {
+    private func migrateArguments(_ route: Route = Route(), isLive: Bool = true) throws -> [String] {
         let address = try lab.node(route.destination).address(on: .migration) ?? ""
-        return ["migrate", "--live", GuestShape.name, "qemu+tcp://\(route.destination)/system", "--migrateuri", "tcp://\(address)"]
-            + (usesTLS ? ["--tls"] : [])
+        return ["migrate", GuestShape.name, "qemu+tcp://\(route.destination)/system", "--migrateuri", "tcp://\(address)"]
+            + (isLive ? ["--live"] : []) + (usesTLS ? ["--tls"] : [])
     }
 
     func scanMemory(_ route: Route) async throws {
@@ -155,7 +178,8 @@ struct VirshSide: Side {
         try await Self.virsh(source, ["migrate-setmaxdowntime", GuestShape.name, "\(guest.maxDowntimeMilliseconds)"])
         let start = ContinuousClock.now
         if let plantedDelay { try await Task.sleep(for: plantedDelay) }
-        try await Self.virsh(source, migrateArguments(route), seconds: 120)
+        let arguments = try migrateArguments(route, isLive: !guest.migratesQuickly) + (compression?.options ?? [])
+        try await Self.virsh(source, arguments, seconds: 120)
         let took = ContinuousClock.now - start
         // At the destination, libvirt reports the time from the source's STOP event until it has resumed the guest.
         let statistics = try await Self.virsh(
@@ -165,7 +189,7 @@ struct VirshSide: Side {
     }
 
     func setPaused(_ isPaused: Bool, on node: String) async throws {
-        try await Self.virsh(try lab.node(node), [isPaused ? "suspend" : "resume", GuestShape.name])
+        try await Self.virsh(try lab.node(node), [isPaused ? "suspend" : "resume", identity.name])
     }
 
     /// Migrates the guest and copies its disk from LUN 2 to LUN 3, as between hosts without shared storage.
@@ -182,7 +206,7 @@ struct VirshSide: Side {
     func remove() async throws {
         for node in lab.nodes {
             // It is on one of them.
-            _ = try await node.exec(["virsh", "-q", "destroy", GuestShape.name], seconds: 30)
+            _ = try await node.exec(["virsh", "-q", "destroy", identity.name], seconds: 30)
         }
     }
 
@@ -191,14 +215,15 @@ struct VirshSide: Side {
         let devices = try String(contentsOfFile: lab.tools.scripts + "/../Bench/libvirt-devices.xml", encoding: .utf8)
         return """
             <domain type='\(hypervisor.domainType)'>
-              <name>\(GuestShape.name)</name>
+              <name>\(identity.name)</name>
               <genid/>
               <memory unit='MiB' dumpCore='off'>\(shape.memoryMiB)</memory>
               <vcpu>\(shape.queues)</vcpu>
+              \(hypervisor.hasIOThread ? "<iothreads>1</iothreads>" : "")
               <os>
                 <type arch='x86_64' machine='\(GuestShape.machineType)'>hvm</type>
                 <kernel>\(shape.echoKernel ?? guest.kernel)</kernel>
-                \(shape.echoKernel == nil ? "<initrd>\(guest.initrd)</initrd>" : "")
+                \(shape.echoKernel == nil ? "<initrd>\(shape.databaseInitrd ?? guest.initrd)</initrd>" : "")
                 <cmdline>\(LabGuest.commandLine(options: shape.options))</cmdline>
               </os>
               <features><acpi/><smm state='off'/><vmport state='off'/>\(hypervisor.features)</features>
@@ -209,16 +234,16 @@ struct VirshSide: Side {
               </cpu>
               <devices>
                 <emulator>\(hypervisor.emulator)</emulator>
-                \(disk.element)
+                \(hypervisor.hasIOThread ? disk.element.replacing("<driver ", with: "<driver iothread='1' ") : disk.element)
                 <interface type='bridge'>
-                  <mac address='\(GuestShape.mac)'/>
+                  <mac address='\(identity.mac)'/>
                   <source bridge='br0'/>
                   <model type='virtio-non-transitional'/>
                   \(shape.queues > 1 ? "<driver queues='\(shape.queues)'/>" : "")
                   <rom enabled='no'/>
                   <address type='pci' bus='1' slot='1'/>
                 </interface>
-                <serial type='file'><source path='/run/apus/serial.log'/></serial>
+                <serial type='file'><source path='/run/apus/\(identity.name).log'/></serial>
                 \(devices)
               </devices>
             </domain>
