@@ -139,7 +139,7 @@ class BenchTests(unittest.TestCase):
         publish(self.root, None)
         page = self.read(PAGE)
         self.assertIn(r"idle 512 MiB VM | 2 s | 8 s (x\|y) | 0.25 (0.22–0.30) | ahead | ≤ 0.2: **missed** | 9 (+3 rejected) |", page)
-        self.assertIn("| Drain of eight VMs | not measured |", page)
+        self.assertIn("| Guest network, send | not measured |", page)
         self.assertEqual([page.count("200 ms or more"), page.count("less than 200 ms")], [1, 0])
         self.assertRegex(self.read(README), r"(?s)^before\n.* 8 s [^\n]* ahead .* 8 IOPS [^\n]* behind .*\nafter\n$")
         bars = ElementTree.fromstring(self.read(CHART)).findall("{*}rect[@x]")
