@@ -48,6 +48,9 @@ public final class EmulatedDisk: Sendable {
     /// Why the disk accepts no more commands; nil while it does.
     public var loss: String? { state.withLock { $0.isClosed } ? "the session was closed" : backend.loss }
 
+    /// The ``loss``, as soon as all commands have completed.
+    public var finalLoss: String? { loss.flatMap { state.withLock(\.pending.isEmpty) ? $0 : nil } }
+
     /// See ``BlockBackend/makeQueue(signaling:)``.
     public func makeQueue(signaling event: Int32) -> AIOQueue? { backend.makeQueue(signaling: event) }
 
@@ -104,9 +107,9 @@ public final class EmulatedDisk: Sendable {
     }
 
     private func begin(_ memory: UnsafeMutableRawBufferPointer?, _ completion: @escaping @Sendable (Completion) -> Void) -> Request? {
-        guard backend.loss == nil else { return nil }
         let number = state.withLock { state -> UInt64? in
-            guard !state.isClosed else { return nil }
+            // Under the lock, so that no command starts after another thread has read ``finalLoss``.
+            guard !state.isClosed, backend.loss == nil else { return nil }
             state.lastNumber += 1
             state.pending.insert(state.lastNumber)
             return state.lastNumber

@@ -18,6 +18,8 @@ final class BackendConnection: TargetConnection {
     }
 
     private let events: CompletionQueue<Event>
+    /// False if another connection has opened the disk, and ends its session.
+    private let ownsDisk: Bool
     private var disk: EmulatedDisk?
     private var queue: AIOQueue?
     private var login = LoginState.pending
@@ -28,16 +30,22 @@ final class BackendConnection: TargetConnection {
 
     /// Starts to open the backend on a separate thread.
     init(connect: @escaping @Sendable () throws -> any BlockBackend) throws {
-        events = try CompletionQueue()
+        (events, ownsDisk) = (try CompletionQueue(), true)
         Thread.detachNewThread { [events] in
             do { events.post(.opened(EmulatedDisk(try connect()))) } catch { events.post(.failed("\(error)")) }
         }
     }
 
+    /// Sends the commands of another thread through the open disk of a connection.
+    init(sharing owner: BackendConnection) throws {
+        (events, ownsDisk, disk, login) = (try CompletionQueue(), false, owner.disk, owner.login)
+        queue = disk?.makeQueue(signaling: events.descriptor)
+    }
+
     /// An eventfd is always writable, so POLLOUT requests an immediate ``exchange(_:)``.
     var interest: pollfd { pollfd(fd: events.descriptor, events: Int16(POLLIN | (queue?.needsSubmit == true ? POLLOUT : 0)), revents: 0) }
-    /// Reported only after the last completion, so that no write of this session can overtake one of the next.
-    var loss: String? { commands.isEmpty && resets.isEmpty ? disk?.loss : nil }
+    /// Reported only after the last completion of all threads, so that no write of this session can overtake one of the next.
+    var loss: String? { ownsDisk && commands.isEmpty && resets.isEmpty ? disk?.finalLoss : nil }
     var isDrained: Bool { true }
     var completesEveryCommand: Bool { true }
     func loginState(after elapsed: Duration) -> LoginState { login }
@@ -45,7 +53,7 @@ final class BackendConnection: TargetConnection {
 
     func close() {
         precondition(commands.isEmpty, "the backend still uses the memory of \(commands.count) commands")
-        disk?.close()
+        if ownsDisk { disk?.close() }
     }
 
     func exchange(_ ready: Int16) {

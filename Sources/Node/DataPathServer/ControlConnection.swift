@@ -1,4 +1,3 @@
-import ClusterModel
 import DataPath
 import Foundation
 import SCSI
@@ -6,25 +5,15 @@ import SCSI
 /// The node service: its own commands go through the same session as the machines'.
 final class ControlConnection {
     let socket: LocalSocket
-    private let link: SessionLink
-    /// Told before machines are served anew, and before this node registers anew.
-    private let willAdmit: () -> Void
-    /// Whether a VM has an extent open for writing.
-    private let isOpen: (Extent) -> Bool
+    private let loops: LoopGroup
+    private var link: SessionLink { loops.main.link }
     private var received: [UInt8] = []
     private let input = DiskMemory(byteCount: 256 << 10)
     private var pending: [UInt64: (end: ContinuousClock.Instant, isSent: Bool)] = [:]
     /// For a disk that is being reset.
     private var waiting: [(number: UInt64, request: DataPathRequest, data: [UInt8])] = []
 
-    init(_ socket: LocalSocket, _ link: SessionLink, willAdmit: @escaping () -> Void, isOpen: @escaping (Extent) -> Bool) {
-        self.socket = socket
-        self.link = link
-        self.willAdmit = willAdmit
-        self.isOpen = isOpen
-    }
-
-    var interest: pollfd { socket.interest }
+    init(_ socket: LocalSocket, _ loops: LoopGroup) { (self.socket, self.loops) = (socket, loops) }
 
     func tell(_ status: DataPathStatus) { reply(0, .status(status)) }
 
@@ -61,19 +50,23 @@ final class ControlConnection {
         switch request {
         case .admit(let session, let units):
             guard session == link.session else { return reply(number, .failure(cause: .sessionLost, isSent: false, reason: lost)) }
-            willAdmit()
-            for facts in units { link.unit(facts.disk).admit(facts) }
+            loops.withEach { loop in
+                loop.removeRevokedMachines()
+                for facts in units { loop.link.unit(facts.disk).admit(facts) }
+            }
             link.noteChange()
             reply(number, .done)
         case .hold(let session, let disks):
             guard session == link.session else { return reply(number, .failure(cause: .sessionLost, isSent: false, reason: lost)) }
-            for disk in disks { link.units[disk]?.hold() }
-            willAdmit()
+            loops.withEach { loop in
+                for disk in disks { loop.link.units[disk]?.hold() }
+                loop.removeRevokedMachines()
+            }
             link.noteChange()
             reply(number, .done)
         case .quiesce(let session, let extents):
             guard session == link.session else { return reply(number, .failure(cause: .sessionLost, isSent: false, reason: lost)) }
-            let busy = extents.filter { isOpen($0) || link.units[$0.disk]?.quiesce($0) != true }
+            let busy = loops.withEach { loop in extents.filter { !loop.quiesce($0) } }.joined()
             reply(number, busy.isEmpty ? .done : .failure(cause: .refused, isSent: true, reason: "the extents are still in use"))
         case .execute(_, _, _, _, _, _, let milliseconds), .reset(_, _, let milliseconds, _):
             pending[number] = (link.now + .milliseconds(milliseconds), false)

@@ -55,6 +55,14 @@ final class DiskUnit {
     /// Identifies a period of uninterrupted service; nil while the disk is not served.
     var epoch: UInt64? { gate == .served && lun.map(link.isResetting) == false ? disruptionCount : nil }
 
+    var isRefused: Bool { if case .refused = gate { true } else { false } }
+
+    var status: DataPathStatus.Disk {
+        DataPathStatus.Disk(
+            disk: disk, state: isRefused ? .refused : gate == .served ? .served : .held, openCount: openCount,
+            oldestMilliseconds: oldest.map { Int($0 / .milliseconds(1)) }, key: gate == .served ? facts?.key : nil)
+    }
+
     var oldest: Duration? {
         let requests = waiting + underWay.values.map(\.request) + delayed.map(\.request)
         return requests.filter { $0.client !== keyCheck.client }.compactMap(\.since).min().map { link.now - $0 }
@@ -107,6 +115,12 @@ final class DiskUnit {
         goOn()
     }
 
+    /// Starts a new unit in the state that the same disk has in another loop.
+    func copyGate(of other: DiskUnit) {
+        if let facts = other.facts { admit(facts) }
+        (gate, heldSince) = (other.gate, other.heldSince)
+    }
+
     /// The session is over, or the node registers anew: what comes now is sent once the node is admitted.
     func hold() {
         guard gate == .served else { return }
@@ -115,7 +129,7 @@ final class DiskUnit {
     }
 
     func refuse(_ reason: String) {
-        if case .refused = gate { return }
+        guard !isRefused else { return }
         gate = .refused(reason)
         log("disk \(disk): rejecting all requests: \(reason)")
         // What is under way is refused by the disk itself.
@@ -162,6 +176,10 @@ final class DiskUnit {
         let requests = waiting + underWay.values.map(\.request) + delayed.map(\.request)
         return link.serviceWrites.abort(bytes.lowerBound / block..<bytes.upperBound / block, on: lun, through: link)
             && !requests.contains { $0.isChange && $0.range.overlaps(bytes) }
+    }
+
+    func hasAbandonedWrite(to extent: Extent) -> Bool {
+        underWay.values.contains { $0.isAbandoned && $0.request.range.overlaps(extent.byteRange) }
     }
 
     /// Whoever uses the same place next, a new QEMU of the machine perhaps, waits until nothing of the one before it can land there.

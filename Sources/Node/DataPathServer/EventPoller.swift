@@ -25,6 +25,18 @@ final class EventPoller {
         while results.count <= Int(interest.fd) { results.append(0) }
     }
 
+    /// Adds a descriptor whose events never change.
+    func watchInput(of other: Int32) throws {
+        var registered: Int16?
+        try watch(pollfd(fd: other, events: Int16(POLLIN), revents: 0), registered: &registered)
+    }
+
+    /// Removes a descriptor that stays open.
+    func remove(_ other: Int32, registered: inout Int16?) throws {
+        guard registered.take() != nil else { return }
+        guard epoll_ctl(descriptor, EPOLL_CTL_DEL, other, nil) == 0 else { throw Self.failure("epoll_ctl") }
+    }
+
     /// Waits until a descriptor of the set is ready.
     func wait(milliseconds: Int32) throws {
         for entry in ready[..<readyCount] { results[Int(entry.fd)] = 0 }

@@ -33,6 +33,12 @@ final class LocalSocket {
         hasEnded = true
     }
 
+    /// Logs why the connection ends, and ends it.
+    func disconnect(_ reason: String) {
+        log("disconnected a client: \(reason)")
+        end()
+    }
+
     /// Queues a message. The event loop calls ``sendBatch()`` before it waits.
     func write(_ head: [UInt8], _ memory: DiskMemory? = nil, byteCount: Int = 0) {
         output.append(Piece(memory: DiskMemory(head), unsent: 0..<head.count))

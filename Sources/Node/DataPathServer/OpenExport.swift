@@ -1,3 +1,4 @@
+import ClusterModel
 import DataPath
 import NBD
 
@@ -5,6 +6,8 @@ import NBD
 final class OpenExport {
     private(set) var figures: DataPathStatus.Export
     fileprivate var clientCount = 0
+    /// The extents of all its clients, including the destinations of copies.
+    fileprivate var extents: Set<Extent> = []
     /// Where writes go, too. It lives as long as somebody wants it, and what is under way for it.
     weak var copy: DiskCopy?
     /// Writes that are under way to the disk alone. A copy begins when there are none: else one of them might land where it has been already.
@@ -58,9 +61,10 @@ final class OpenExports {
     private var exports: [String: OpenExport] = [:]
 
     /// - Returns: For the client to use until it calls ``close(_:)``. Several may have one export open.
-    func open(_ name: String) -> OpenExport {
+    func open(_ name: String, extents: [Extent]) -> OpenExport {
         let one = exports[name] ?? OpenExport(name: name)
         one.clientCount += 1
+        one.extents.formUnion(extents)
         // Another node or the node service may have written to the extents.
         one.markDirty()
         exports[name] = one
@@ -72,6 +76,17 @@ final class OpenExports {
         if one.clientCount == 0 { exports[one.figures.name] = nil }
     }
 
-    /// Sorted by name.
-    var figures: [DataPathStatus.Export] { exports.values.map(\.figures).sorted { $0.name < $1.name } }
+    var count: Int { exports.count }
+    var figures: [DataPathStatus.Export] { exports.values.map(\.figures) }
+
+    func contains(_ name: String) -> Bool { exports[name] != nil }
+
+    func overlaps(_ extent: Extent) -> Bool {
+        exports.values.contains { $0.extents.contains { $0.disk == extent.disk && $0.byteRange.overlaps(extent.byteRange) } }
+    }
+}
+
+extension DataPathExport {
+    /// Its own extents and those of its copy.
+    var allExtents: [Extent] { extents + (copy ?? []) }
 }

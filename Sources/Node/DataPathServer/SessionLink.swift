@@ -6,7 +6,8 @@ import SCSI
 final class SessionLink {
     private let target: String
     private let clock: () -> ContinuousClock.Instant
-    private let connect: () throws -> any TargetConnection
+    /// nil for a link that follows another one.
+    private let connect: (() throws -> any TargetConnection)?
     private var connection: (any TargetConnection)?
     private var isReady = false
     private var loginBegan: ContinuousClock.Instant
@@ -41,7 +42,7 @@ final class SessionLink {
     ///   - connect: Begins to log in.
     init(
         to target: String, clock: @escaping () -> ContinuousClock.Instant = { .now },
-        connect: @escaping () throws -> any TargetConnection
+        connect: (() throws -> any TargetConnection)?
     ) {
         self.target = target
         self.clock = clock
@@ -110,10 +111,8 @@ final class SessionLink {
         if let connection {
             if isReady { connection.ping() }
             if let reason = connection.loss ?? failure(at: now) { lose(reason) }
-        } else if now >= nextLogin {
-            begin()
-        } else {
-            next = min(next, nextLogin)
+        } else if let connect {
+            if now >= nextLogin { begin(connect) } else { next = min(next, nextLogin) }
         }
         sendResets()
         passLateResets(at: now)
@@ -129,7 +128,7 @@ final class SessionLink {
         return isStuck ? "the target does not respond to a reset" : endings.lazy.compactMap { $0.failure(at: now) }.first
     }
 
-    private func begin() {
+    private func begin(_ connect: () throws -> any TargetConnection) {
         loginBegan = now
         do { connection = try connect() } catch { lose("\(error)") }
     }
@@ -137,9 +136,13 @@ final class SessionLink {
     private func lose(_ reason: String) {
         if problem != reason { log("no session to \(target): \(reason)") }
         problem = reason
+        nextLogin = now + .seconds(connection == nil || completesEveryCommand ? 1 : 0) + .milliseconds(200)
+        endSession()
+    }
+
+    private func endSession() {
         hasChanged = true
         isReady = false
-        nextLogin = now + .seconds(connection == nil || completesEveryCommand ? 1 : 0) + .milliseconds(200)
         // Before the commands come back: they are for the next session.
         for unit in units.values { unit.hold() }
         serviceWrites.noteSessionLoss()
@@ -150,6 +153,26 @@ final class SessionLink {
         old?.close()
         for reset in waiting where !reset.isSent { reset.done(false) }
         for ending in unended { ending.command.end(nil) }
+    }
+
+    // MARK: Further threads
+
+    /// Creates a link through which another thread uses the session of this link to a backend disk. It never opens a session itself.
+    func makeFollower() throws -> SessionLink {
+        let follower = SessionLink(to: target, clock: clock, connect: nil)
+        try follower.follow(self)
+        for unit in units.values { follower.unit(unit.disk).copyGate(of: unit) }
+        return follower
+    }
+
+    /// Switches to the current session of the leader. Its disks are held until the next admission.
+    func follow(_ leader: SessionLink) throws {
+        guard session != leader.session else { return }
+        // The leader ends a session only after the commands of all threads have completed.
+        connection?.exchange(Int16(POLLIN))
+        endSession()
+        guard leader.isReady, let shared = leader.connection as? BackendConnection else { return }
+        (connection, isReady, lastSession) = (try BackendConnection(sharing: shared), true, leader.lastSession)
     }
 
     // MARK: Commands

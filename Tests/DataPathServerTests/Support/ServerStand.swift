@@ -49,10 +49,7 @@ final class ServerStand {
     /// Opens an export as QEMU does.
     func open(_ machine: UUID) throws -> TestClient {
         let client = try TestClient(folder.machineSocket)
-        let name = Array(DataPathFolder.exportName(machine, disk: "root").utf8)
-        // Client flags, then the option GO with the name and no questions.
-        client.send(bytes(3 as UInt32) + Array("IHAVEOPT".utf8) + bytes(7 as UInt32) + bytes(UInt32(name.count + 6)))
-        client.send(bytes(UInt32(name.count)) + name + bytes(0 as UInt16))
+        client.selectDisk(of: machine)
         try pass(.milliseconds(30))
         // Greeting and answers.
         _ = client.receive()
@@ -81,6 +78,14 @@ final class TestClient {
         var buffer = [UInt8](repeating: 0, count: 1 << 20)
         let count = recv(descriptor, &buffer, buffer.count, Int32(MSG_DONTWAIT))
         return Array(buffer[..<max(count, 0)])
+    }
+
+    /// Sends the client's part of the NBD handshake.
+    func selectDisk(of machine: UUID) {
+        let name = Array(DataPathFolder.exportName(machine, disk: "root").utf8)
+        // Client flags, then the option GO with the name and no questions.
+        send(bytes(3 as UInt32) + Array("IHAVEOPT".utf8) + bytes(7 as UInt32) + bytes(UInt32(name.count + 6)))
+        send(bytes(UInt32(name.count)) + name + bytes(0 as UInt16))
     }
 
     /// An NBD write of one block that begins with a number, which is also its cookie.
