@@ -24,16 +24,22 @@ public struct SharedDiskInventory: Sendable {
     /// Asks the target for its logical units and reads what each carries, side by side. Controllers and the like are left out; a disk that does not
     /// answer becomes a problem and does not hide the others.
     ///
-    /// - Parameter earlier: What was found through the same transport. A disk of it that is slow now is taken to be as it was,
-    ///   for as long as ``DiskPatience/change``.
+    /// - Parameters:
+    ///   - earlier: What was found through the same transport. A disk of it that is slow now is taken to be as it was,
+    ///     for as long as ``DiskPatience/change``.
+    ///   - wanted: The disks whose current state the caller needs; nil for all. The other disks of `earlier` are not read again.
     public static func take(
         of transport: any SCSITransport, within limit: Duration = DiskPatience.question, knowing earlier: SharedDiskInventory? = nil,
-        guardedBy volumeGuard: VolumeGuard? = nil
+        wanted: Set<DiskID>? = nil, guardedBy volumeGuard: VolumeGuard? = nil
     ) async throws(SharedDiskError) -> SharedDiskInventory {
         let unit = LogicalUnit(transport: transport, lun: .zero, name: transport.name)
         let reply = try await unit.run(.reportLUNs(), until: .now.advanced(by: limit))
         let reported = try unit.parse(ReportedLUNs.init, reply)
-        let found = await reported.luns.mapAtOnce { await look(at: $0, of: transport, within: limit, volumeGuard) }
+        let kept = earlier?.items.filter { $0.slowSince == nil && wanted?.contains($0.disk.id) == false } ?? []
+        let found = await reported.luns.mapAtOnce { lun -> Result<Item, SharedDiskError> in
+            if let item = kept.first(where: { $0.disk.lun == lun }) { return .success(item) }
+            return await look(at: lun, of: transport, within: limit, volumeGuard)
+        }
         var inventory = SharedDiskInventory(items: [], problems: [])
         for lun in reported.luns {
             switch found[lun] {
@@ -56,6 +62,10 @@ public struct SharedDiskInventory: Sendable {
                 "\(transport.name) has \(counted(reported.unreachableCount, "LUN")) that Apus cannot "
                     + "reach, because it does not support addresses longer than two bytes. Assign LUN numbers up to "
                     + "\(LogicalUnitNumber.largest) on the storage array.")
+        }
+        // A missing disk can have taken the number of one that was not read.
+        if !kept.isEmpty, wanted?.isSubset(of: inventory.items.map(\.disk.id)) == false {
+            return try await take(of: transport, within: limit, knowing: earlier, guardedBy: volumeGuard)
         }
         inventory.markDoubles()
         return inventory

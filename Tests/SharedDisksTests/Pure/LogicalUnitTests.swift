@@ -125,4 +125,20 @@ struct LogicalUnitTests {
         target.inject(nil)
         #expect(try await SharedDiskInventory.take(of: target, knowing: now).hasSlowDisks == false)
     }
+
+    @Test("An inventory for some disks reads the others only if one of them is missing")
+    func partialInventory() async throws {
+        let target = MemoryTarget([1: MemoryTarget.disk(serial: "ONE"), 2: MemoryTarget.disk(serial: "TWO")])
+        let before = try await SharedDiskInventory.take(of: target)
+        let ids = before.items.map(\.disk.id)
+        target.inject(.slow(unit: 1))
+        func readsFirst(wanted: Set<DiskID>) async throws -> Bool {
+            let inventory = try await SharedDiskInventory.take(of: target, knowing: before, wanted: wanted)
+            #expect(inventory.statuses == before.statuses)
+            return inventory.hasSlowDisks
+        }
+        #expect(try await !readsFirst(wanted: [ids[1]]))
+        #expect(try await readsFirst(wanted: [ids[0]]))
+        #expect(try await readsFirst(wanted: [ids[1], DiskID("naa.missing")]))
+    }
 }

@@ -34,29 +34,31 @@ struct DiskInspection: Sendable {
         let count = endCount(of: disk)
         // Less than a table and its backup: certainly none of ours.
         let head = try await disk.read(byteOffset: 0, count: count)
-        let tail = try await disk.read(byteOffset: disk.byteCount - UInt64(count), count: count)
+        func tail() async throws(SharedDiskError) -> [UInt8] {
+            try await disk.read(byteOffset: disk.byteCount - UInt64(count), count: count)
+        }
         guard disk.byteCount >= VolumeLayout.smallestDisk else {
-            return DiskInspection(content: withoutVolume(head: head, tail: tail, copies: nil, disk))
+            return DiskInspection(content: withoutVolume(head: head, tail: try await tail(), copies: nil, disk))
         }
         // Both kinds of our disks have their headers in the same place.
         let headers = try await disk.readHeaders()
         let slots = VolumeHeaderSlots(parsing: headers)
-        let copies = try await disk.partitionTableCopies(head: head, tail: tail)
+        let copies = try await disk.partitionTableCopies(head: head)
         if copies.table?.isWitness == true {
             return ofWitness(WitnessHeaderSlots(parsing: headers, diskByteCount: disk.byteCount))
         }
-        return judge(head: head, tail: tail, copies: copies, slots: slots, disk)
-    }
-
-    private static func judge(
-        head: [UInt8], tail: [UInt8], copies: PartitionTableCopies, slots: VolumeHeaderSlots, _ disk: SharedDisk
-    ) -> DiskInspection {
         if let primary = copies.primary.table, !primary.isClusterSharedVolume {
             return DiskInspection(content: .foreign(describe(primary)))
         }
         guard let table = copies.table, table.isClusterSharedVolume else {
-            return DiskInspection(content: withoutTable(head: head, tail: tail, copies: copies, slots: slots, disk))
+            return DiskInspection(content: withoutTable(head: head, tail: try await tail(), copies: copies, slots: slots, disk))
         }
+        return ofVolume(table, head: head, copies: copies, slots: slots, disk)
+    }
+
+    private static func ofVolume(
+        _ table: PartitionTable, head: [UInt8], copies: PartitionTableCopies, slots: VolumeHeaderSlots, _ disk: SharedDisk
+    ) -> DiskInspection {
         guard let header = slots.header else {
             return DiskInspection(content: .damaged("the volume header cannot be read: \(slots.problem)"))
         }

@@ -1,8 +1,8 @@
 import SCSI
 
 extension SharedDisk {
-    /// Reads both copies. `head` holds the first bytes of the disk, `tail` the last; entries outside of them are read.
-    func partitionTableCopies(head: [UInt8], tail: [UInt8]) async throws(SharedDiskError) -> PartitionTableCopies {
+    /// Reads both copies. `head` holds the first bytes of the disk, which normally include the primary copy.
+    func partitionTableCopies(head: [UInt8]) async throws(SharedDiskError) -> PartitionTableCopies {
         let primary = head[blockByteCount..<2 * blockByteCount]
         var last = capacity.blockCount - 1
         // The primary header locates the backup, which stays in place when the LUN grows. A damaged header is reported below.
@@ -11,15 +11,14 @@ extension SharedDisk {
             guard header.otherCopy <= last else { return PartitionTableCopies(primary: .truncated, backup: .truncated) }
             if (header.otherCopy + 1) * UInt64(blockByteCount) >= VolumeLayout.smallestDisk { last = header.otherCopy }
         }
-        var backup = tail.suffix(blockByteCount)
-        if last < capacity.blockCount - 1 { backup = try await read(byteOffset: last * UInt64(blockByteCount), count: blockByteCount)[...] }
+        let backup = try await read(byteOffset: last * UInt64(blockByteCount), count: blockByteCount)[...]
         return PartitionTableCopies(
-            primary: try await partitionTable(headerBlock: 1, header: primary, blockCount: last + 1),
-            backup: try await partitionTable(headerBlock: last, header: backup, blockCount: last + 1))
+            primary: try await partitionTable(headerBlock: 1, header: primary, blockCount: last + 1, head: head),
+            backup: try await partitionTable(headerBlock: last, header: backup, blockCount: last + 1, head: head))
     }
 
     private func partitionTable(
-        headerBlock: UInt64, header bytes: ArraySlice<UInt8>, blockCount: UInt64
+        headerBlock: UInt64, header bytes: ArraySlice<UInt8>, blockCount: UInt64, head: [UInt8]
     ) async throws(SharedDiskError) -> PartitionTableCopies.Copy {
         do {
             guard let header = try PartitionTableHeader(parsing: bytes, at: headerBlock, blockCount: blockCount) else {
@@ -30,10 +29,11 @@ extension SharedDisk {
             guard header.entriesBlock < capacity.blockCount, UInt64(count) / block <= capacity.blockCount - header.entriesBlock else {
                 return .damaged("its entries are outside the disk")
             }
-            let entries = try await read(byteOffset: header.entriesBlock * block, count: count)
-            return .valid(
-                try PartitionTable(
-                    header: header, entries: entries[...], blockByteCount: blockByteCount, blockCount: blockCount))
+            let offset = header.entriesBlock * block
+            let entries =
+                offset + UInt64(count) <= head.count
+                ? head[Int(offset)..<Int(offset) + count] : try await read(byteOffset: offset, count: count)[...]
+            return .valid(try PartitionTable(header: header, entries: entries, blockByteCount: blockByteCount, blockCount: blockCount))
         } catch let error as MalformedData {
             return .damaged(error.problem)
         } catch let error as SharedDiskError {

@@ -29,7 +29,7 @@ actor PathConnection {
     private(set) var openFailure: String?
     /// When ``visibleDisks()`` stops waiting for a new session. It waits once for each outage.
     private var reconnectDeadline: ContinuousClock.Instant?
-    /// Whether ``surveyUnlessStalled()`` has given up on this path. The next successful survey resets it.
+    /// Whether ``surveyUnlessStalled(wanted:)`` has given up on this path. The next successful survey resets it.
     private var isStalled = false
     /// Serializes the metadata changes of each volume, across sessions.
     private var gates: [DiskID: SerialGate] = [:]
@@ -118,9 +118,10 @@ actor PathConnection {
         return gate
     }
 
-    private func survey(_ session: any SANSession) async throws -> Link {
+    private func survey(_ session: any SANSession, wanted: Set<DiskID>? = nil) async throws -> Link {
         let earlier = link.flatMap { ($0.session as AnyObject) === (session as AnyObject) ? $0 : nil }
-        let inventory = try await SharedDiskInventory.take(of: session, knowing: earlier?.inventory, guardedBy: volumeGuard)
+        let inventory = try await SharedDiskInventory.take(
+            of: session, knowing: earlier?.inventory, wanted: id == .san ? wanted : nil, guardedBy: volumeGuard)
         // An emulated target lists its LUN also while the backend stalls. The node must not forget the disk then.
         if case .backend(let disk) = id, inventory.hasSlowDisks || inventory.disk(disk) == nil {
             throw APIError(.unreachable, "Cannot read \(name): \(inventory.problems.first ?? "its ID is not \(disk).")")
@@ -145,10 +146,12 @@ actor PathConnection {
     }
 
     /// Reads the disks again, because they can be added, removed, or changed by another node.
-    func surveyAgain() async throws -> Link {
+    ///
+    /// - Parameter wanted: The disks of the SAN whose current state the caller needs; nil for all.
+    func surveyAgain(wanted: Set<DiskID>? = nil) async throws -> Link {
         let session = try await connected().session
         let new: Link
-        do { new = try await survey(session) } catch  where session.loss != nil {
+        do { new = try await survey(session, wanted: wanted) } catch  where session.loss != nil {
             // A survey only reads, so it is safe to repeat in the next session.
             new = try await survey(connected().session)
         }
@@ -156,12 +159,12 @@ actor PathConnection {
         return new
     }
 
-    /// Like ``surveyAgain()``, but waits only once for each outage, and only for ``stallTimeout``.
+    /// Like ``surveyAgain(wanted:)``, but waits only once for each outage, and only for ``stallTimeout``.
     ///
     /// - Returns: nil if the path is slow or unreachable. ``keepConnected()`` then retries, and logs the cause.
-    func surveyUnlessStalled() async -> Link? {
+    func surveyUnlessStalled(wanted: Set<DiskID>? = nil) async -> Link? {
         guard !isStalled else { return nil }
-        let survey = Task { try? await surveyAgain() }
+        let survey = Task { try? await surveyAgain(wanted: wanted) }
         defer { survey.cancel() }
         if case let link?? = await survey.value(until: .now + Self.stallTimeout) { return link }
         if !Task.isCancelled { isStalled = true }

@@ -75,16 +75,19 @@ extension StorageAccess {
 
     /// Surveys all paths concurrently. If no useful path responds in time, it waits for the first one that does.
     ///
-    /// - Parameter isUseful: Whether a path has what the caller needs. By default, any disk is enough.
+    /// - Parameters:
+    ///   - wanted: The disks whose current state the caller needs; nil for all.
+    ///   - isUseful: Whether a path has what the caller needs. By default, any disk is enough.
     /// - Returns: The paths that have a session, starting with the SAN. A stalled path has the result of its last survey.
     /// - Throws: The failure of a path, if no other path has a disk.
     func surveyAllPaths(
-        until isUseful: @Sendable (PathConnection.Link) -> Bool = { !$0.inventory.items.isEmpty }
+        wanted: Set<DiskID>? = nil, until isUseful: @Sendable (PathConnection.Link) -> Bool = { !$0.inventory.items.isEmpty }
     ) async throws -> [(link: PathConnection.Link, isStalled: Bool)] {
         await backends.addMissing()
         let connections = connections
-        guard connections.count > 1 else { return [(try await san.surveyAgain(), false)] }
-        var responsive = await connections.mapAtOnce { await $0.surveyUnlessStalled() }.compactMapValues(\.self)
+        let onSAN = wanted?.filter { pathID(of: $0) == .san }
+        guard connections.count > 1 else { return [(try await san.surveyAgain(wanted: onSAN), false)] }
+        var responsive = await connections.mapAtOnce { await $0.surveyUnlessStalled(wanted: onSAN) }.compactMapValues(\.self)
         if !responsive.values.contains(where: isUseful) {
             let slow = connections.filter { responsive[$0.key] == nil }
             let late = await PathRace.run(on: slow, until: isUseful) { try await $0.surveyAgain() }

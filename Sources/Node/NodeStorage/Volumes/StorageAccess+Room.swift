@@ -95,10 +95,11 @@ extension StorageAccess {
         let (known, labels) = (state?.disks ?? [:], state?.volumes ?? [:])
         let surveys: [(link: PathConnection.Link, isStalled: Bool)]
         if let id = labels.first(where: { $0.value == label })?.key {
-            let link = try await connection(of: id).surveyAgain()
+            let link = try await connection(of: id).surveyAgain(wanted: [id])
             surveys = [(link, false)]
         } else {
-            surveys = try await surveyAllPaths { link in
+            // Only an error message needs the disks that are not volumes of the cluster.
+            surveys = try await surveyAllPaths(wanted: label == nil && !labels.isEmpty ? Set(labels.keys) : nil) { link in
                 link.volumes.contains { id, volume in
                     if let label { return volume.label == label }
                     return labels.isEmpty || labels[id] != nil && known[id]?.isDraining != true
