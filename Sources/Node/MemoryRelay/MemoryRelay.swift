@@ -127,9 +127,11 @@ public struct MemoryRelay: Sendable {
         case .send(let address, let port):
             // The first is ready before QEMU sends anything, because then the guest may stand still.
             let fewest = content == .messages ? 0 : 1
-            let early = isFirst ? try reachAll(address, port, context, besides: connections > 1 ? connections : fewest) : nil
-            if isFirst { note("ready") }
-            request?.confirm()
+            func confirm() {
+                note("ready")
+                request?.confirm()
+            }
+            let early = isFirst ? try reachAll(address, port, context, besides: connections > 1 ? connections : fewest, confirm) : nil
             if content != .messages { request?.serve(link) }
             let local = LocalSocket(try awaitQEMU(listener, besides: early?.session, until: end))
             let (session, lanes) = if let early { early } else { try reachAll(address, port, context, besides: fewest) }
@@ -153,12 +155,15 @@ public struct MemoryRelay: Sendable {
         }
     }
 
-    /// - Parameter count: Of the connections beside the first one.
+    /// - Parameters:
+    ///   - count: Of the connections beside the first one.
+    ///   - accepted: Called when the other relay has accepted the first connection. QEMU prepares its transfer during the other handshakes.
     private func reachAll(
-        _ address: String, _ port: UInt16, _ context: TLSContext, besides count: Int
+        _ address: String, _ port: UInt16, _ context: TLSContext, besides count: Int, _ accepted: () -> Void = {}
     ) throws(RelayError) -> (session: TLSSession, lanes: [TLSSession]) {
         let session = try reach(address, port, context)
         try session.say(UInt8(count), until: .now + Self.handshake)
+        accepted()
         var lanes: [TLSSession] = []
         while lanes.count < count { lanes.append(try reach(address, port, context)) }
         return (session, lanes)

@@ -98,9 +98,10 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
             try await networks.makeTap(index, of: definition, for: user, isPlugged: !launch.isIncoming, tap: taps[index])
         }
         do {
-            async let filters: Void = filterSenders(of: machine, hasNewTaps: true)
-            try await loadFirewall(of: machine, newAdapters: definition.interfaces.map(\.name))
-            try await filters
+            // No frame can reach an incoming VM before its taps are plugged in, so its filters load while QEMU starts.
+            let loadsConcurrently = launch.isIncoming && launch.predecessor == nil
+            if !loadsConcurrently { try await loadFilters(of: machine) }
+            async let filters: Void = loadsConcurrently ? loadFilters(of: machine) : ()
             var settings = MachineHostSettings(
                 acceleration: launch.acceleration, folder: folder, attachments: attachments.disks,
                 firmwareVariables: attachments.firmwareVariables,
@@ -120,12 +121,25 @@ package struct QEMULauncher: VMLauncher, NodeComponent {
             try addHostDevices(of: launch, for: user, to: &settings)
             var commandLine = try QEMUCommandLine(definition, layout: launch.layout, on: settings)
             try await commandLine.lendKernel(of: host.machineUser, to: user, in: folder)
-            return try await MachineProcess.start(commandLine, folder: folder, user: user, relay: launch.relay, memory: memory)
+            let process = try await MachineProcess.start(commandLine, folder: folder, user: user, relay: launch.relay, memory: memory)
+            do { try await filters } catch {
+                try await process.kill()
+                await MachineProcess.endCompanions(in: folder)
+                throw error
+            }
+            return process
         } catch {
             await killCheckpointRelay(of: machine, in: folder)
             if launch.predecessor == nil { await removeAdapters(of: machine) }
             throw error
         }
+    }
+
+    /// Loads the sender filter and the firewall for the new taps of a VM.
+    private func loadFilters(of machine: VirtualMachine) async throws {
+        async let senders: Void = filterSenders(of: machine, hasNewTaps: true)
+        try await loadFirewall(of: machine, newAdapters: machine.definition.interfaces.map(\.name))
+        try await senders
     }
 
     /// Gives QEMU the devices that the VM has claimed. A guest that continues from a memory image gets its USB devices by hot-plug.

@@ -136,7 +136,8 @@ int cprocess_spawn_detached(const struct cprocess_spawn_request *request, struct
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    pid_t child = fork_without_locks();
+    // The child only forks and exits. Copying the page tables for it too would take several milliseconds.
+    pid_t child = vfork();
     if (child == 0) {
         close(status[0]);
         setsid();
