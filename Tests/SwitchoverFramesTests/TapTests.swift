@@ -109,6 +109,29 @@ struct TapTests {
         }
     }
 
+    @Test("Frames that arrive while the tap is emptied cause no repetition of earlier frames")
+    func arrivalsDuringReading() async throws {
+        try await TapLab.with { lab in
+            let (tap, wire, recorder) = (try lab.tap("source"), try lab.outside(), try await lab.recorder())
+            for number in UInt32(0)..<20 { try wire.send(frame(to: guest, number: number)) }
+            #expect(tap.takeAll().count == 20)
+            usleep(Self.hostStallMicroseconds)
+            #expect(recorder.frames(from: currentMicroseconds(), after: 0).frames.compactMap { number(of: $0.bytes) } == [18, 19])
+            for number in UInt32(20)..<820 { try wire.send(frame(to: guest, number: number)) }
+            let (hasStarted, isDone) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
+            let sender = Thread {
+                repeat {
+                    #expect(throws: Never.self) { try wire.send(frame(to: broadcast, number: 999)) }
+                    hasStarted.signal()
+                } while isDone.wait(timeout: .now() + .milliseconds(1)) == .timedOut
+            }
+            sender.start()
+            defer { isDone.signal() }
+            try #require({ hasStarted.wait(timeout: .now() + .seconds(30)) }() == .success)
+            #expect(try recorder.overlookedFrames(openIn: getpid()).compactMap { number(of: $0) } == [])
+        }
+    }
+
     @Test("VLAN tags survive: the kernel takes them out, the guest gets them back", arguments: [UInt16(5), 0x6fff])
     func vlan(control: UInt16) async throws {
         try await withSwitchover { _, old, new, wire, recorder, injector in

@@ -26,6 +26,8 @@ public struct RecordedFrames: Hashable, Sendable {
 public final class FrameRecorder: Sendable {
     /// A guest that has left more frames from before the recording in its tap does not read the adapter, and gets none of them.
     private static let earlierFrameLimit = 1_024
+    /// How often the tap is emptied until no frame arrives meanwhile.
+    private static let readingLimit = 100
 
     private let capture: PacketCapture<Sink>
 
@@ -66,12 +68,23 @@ public final class FrameRecorder: Sendable {
     /// - Throws: ``FrameError/cannotOpen(interface:reason:)``.
     public func overlookedFrames(openIn processID: Int32) throws(FrameError) -> [[UInt8]] {
         let reader = try TapReader(interface: capture.interface, openIn: processID)
-        return try capture.withSink { (sink, socket) throws(FrameError) in
-            let oldest = try reader.readAll(keeping: Self.earlierFrameLimit)
-            return socket.readCounters().map { sink.overlookedFrames(oldestInTap: oldest, counters: $0) } ?? []
-        } ended: { _ throws(FrameError) in
-            []
+        var (oldest, frames): ([[UInt8]]?, [[UInt8]]) = (nil, [])
+        var handed: UInt64?
+        // A frame that arrives during the reading is read but not counted yet, and adds one frame too many to the result.
+        for _ in 0..<Self.readingLimit {
+            let isExact = try capture.withSink { (sink, socket) throws(FrameError) in
+                guard sink.queue.handed != handed else { return true }
+                handed = sink.queue.handed
+                let read = try reader.readAll(keeping: Self.earlierFrameLimit)
+                oldest = oldest ?? read
+                frames = socket.readCounters().map { sink.overlookedFrames(oldestInTap: oldest ?? [], counters: $0) } ?? []
+                return false
+            } ended: { _ throws(FrameError) in
+                true
+            }
+            if isExact { break }
         }
+        return frames
     }
 
     /// When the guest last sent a frame of its own: CLOCK_REALTIME in microseconds; nil when it sent none while recording.
