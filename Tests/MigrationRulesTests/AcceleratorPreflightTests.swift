@@ -21,7 +21,7 @@ struct AcceleratorPreflightTests {
         return refusals(
             of: MigrationOrder(vm: machine.name, destination: destination.node, kind: .live),
             given: PreflightFacts(
-                machine: machine, state: .running, owner: source.node, source: source, destination: destination, machinesOnDestination: [],
+                machine: machine, state: .running, owner: source.node, source: source, destination: destination, isOnDestination: false,
                 isMigrating: false, acceleration: running, hasEnlargedQueues: isEnlarged))
     }
 

@@ -13,7 +13,7 @@ struct DynamicMemoryPreflightTests {
         destination.memoryReclaimableMiB = reclaimableMiB
         var facts = PreflightFacts(
             machine: VirtualMachine.sample(definition), state: .running, owner: source.node, source: source, destination: destination,
-            machinesOnDestination: [], isMigrating: false)
+            isOnDestination: false, isMigrating: false)
         facts.dynamicMemory = DynamicMemoryStatus(assignedMiB: 4_096, residentMiB: 3_000, demandMiB: 800, balloon: balloon)
         return refusals(of: MigrationOrder(vm: definition.name, destination: destination.node, kind: .live), given: facts)
     }

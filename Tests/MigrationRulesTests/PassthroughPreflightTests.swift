@@ -17,7 +17,7 @@ struct PassthroughPreflightTests {
         let source = NodeFacts.sample("n1", totalMiB: 8_000, freeMiB: 0, disks: [DiskID("d")])
         let facts = PreflightFacts(
             machine: VirtualMachine.sample(definition), state: .running, owner: source.node, source: source, destination: destination,
-            machinesOnDestination: [], isMigrating: false)
+            isOnDestination: false, isMigrating: false)
         let reasons = refusals(of: MigrationOrder(vm: definition.name, destination: destination.node, kind: kind), given: facts)
         #expect(reasons == [VMDefinition.migrationRefusal(ofPassthroughVM: definition.name)])
     }

@@ -343,13 +343,13 @@ struct PredictionTests {
 @Suite("Pre-flight")
 struct PreflightTests {
     private func look(
-        state: VMRunState = .running, source: NodeFacts = facts(n1), destination: NodeFacts = facts(n2), there: [VMName] = [],
+        state: VMRunState = .running, source: NodeFacts = facts(n1), destination: NodeFacts = facts(n2), there: Bool = false,
         migrating: Bool = false, layout: HardwareLayout? = nil
     ) -> [String] {
         refusals(
             of: order(to: destination.node),
             given: PreflightFacts(
-                machine: machine(), state: state, owner: n1, source: source, destination: destination, machinesOnDestination: there,
+                machine: machine(), state: state, owner: n1, source: source, destination: destination, isOnDestination: there,
                 isMigrating: migrating, layout: layout))
     }
 
@@ -373,10 +373,10 @@ struct PreflightTests {
             refusals(
                 of: order(postCopy: true),
                 given: PreflightFacts(
-                    machine: machine(), state: .running, owner: n1, source: facts(n1), destination: plain, machinesOnDestination: [],
+                    machine: machine(), state: .running, owner: n1, source: facts(n1), destination: plain, isOnDestination: false,
                     isMigrating: false)
             ).first?.contains("unprivileged_userfaultfd") == true)
-        #expect(look(there: [web]).first?.contains("already") == true)
+        #expect(look(there: true).first?.contains("already") == true)
         var older = facts(n2)
         older.layouts = [HardwareLayout.basic.rawValue]
         #expect(look(destination: older, layout: .basic).isEmpty)

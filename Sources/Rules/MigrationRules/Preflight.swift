@@ -7,8 +7,8 @@ public struct PreflightFacts: Hashable, Sendable {
     public var owner: NodeName?
     public var source: NodeFacts
     public var destination: NodeFacts
-    /// Names of machines the destination already owns or receives.
-    public var machinesOnDestination: [VMName]
+    /// Whether the destination already owns a VM with this name.
+    public var isOnDestination: Bool
     /// Whether another migration of this machine is under way.
     public var isMigrating: Bool
     /// What its QEMU was built with; nil when there is none.
@@ -24,7 +24,7 @@ public struct PreflightFacts: Hashable, Sendable {
 
     public init(
         machine: VirtualMachine, state: VMRunState, owner: NodeName?, source: NodeFacts, destination: NodeFacts,
-        machinesOnDestination: [VMName], isMigrating: Bool, layout: HardwareLayout? = nil, acceleration: Acceleration? = nil,
+        isOnDestination: Bool, isMigrating: Bool, layout: HardwareLayout? = nil, acceleration: Acceleration? = nil,
         hasEnlargedQueues: Bool = false, ruleSets: [RuleSetName: FirewallRuleSet] = [:]
     ) {
         self.ruleSets = ruleSets
@@ -35,7 +35,7 @@ public struct PreflightFacts: Hashable, Sendable {
         self.owner = owner
         self.source = source
         self.destination = destination
-        self.machinesOnDestination = machinesOnDestination
+        self.isOnDestination = isOnDestination
         self.isMigrating = isMigrating
         self.layout = layout
     }
@@ -90,7 +90,7 @@ public func refusals(of order: MigrationOrder, given facts: PreflightFacts) -> [
         let onSource = facts.source.condition?.volumes.first { $0.disk == volume.disk }
         if onSource?.writeFault?.severity != .blocking { reasons.append("\(destination) \(fault.problem). \(fault.remedy)") }
     }
-    if facts.machinesOnDestination.contains(vm) {
+    if facts.isOnDestination {
         reasons.append("\(destination) already has a VM named \(vm).")
     }
     return reasons

@@ -91,7 +91,7 @@ struct GuestJourney {
                 machine: VirtualMachine(
                     definition: definition, extents: [:], firmwareVariables: nil,
                     ownershipSlot: OwnershipSlot(disk: DiskID("none"), index: 0)), state: .running, owner: one.node, source: source,
-                destination: facts, machinesOnDestination: [], isMigrating: false))
+                destination: facts, isOnDestination: false, isMigrating: false))
     }
 
     // MARK: Nodes that share no certificates yet

@@ -21,9 +21,10 @@ extension MachineMaker {
         _ name: VMName, from found: FoundBackup, volume: String?, isLazy: Bool, isEncrypted: Bool, stagingFor target: VirtualMachine?
     ) async throws(APIError) -> VMStatus {
         let isStaging = target != nil
-        let others = await configuredMachines
-        let stored = await registry.state?.knownMachines ?? []
-        let id = isStaging ? UUID() : await restoredID(of: found, as: name, among: stored + others.map(\.definition))
+        let state = await registry.state
+        let others = state?.machines.values.map(\.machine) ?? []
+        let stored = state?.knownMachines ?? []
+        let id = isStaging ? UUID() : await restoredID(of: found, as: name, among: stored)
         return try await begin(name, id) { (progress) async throws(APIError) in
             do {
                 return try await found.repository.reading(found.backup, at: self.configuration.restoringPlace(of: id)) { open in

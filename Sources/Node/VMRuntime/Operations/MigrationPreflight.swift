@@ -118,7 +118,7 @@ package enum MigrationPreflight {
         var facts = PreflightFacts(
             machine: vm.stored.machine, state: state, owner: vm.record?.owner, source: source, destination: theirs,
             // The destination discards the remains of an earlier migration.
-            machinesOnDestination: there == nil || there?.state == .incoming ? [] : [order.vm], isMigrating: vm.isMigrating,
+            isOnDestination: there != nil && there?.state != .incoming, isMigrating: vm.isMigrating,
             layout: vm.local?.process.layout, acceleration: vm.local?.process.acceleration,
             hasEnlargedQueues: hasEnlargedQueues == true, ruleSets: ruleSets)
         facts.dynamicMemory = vm.dynamicMemory

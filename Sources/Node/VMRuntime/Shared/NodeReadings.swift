@@ -74,15 +74,19 @@ extension MachinePart {
     }
 
     /// Every machine of the cluster, as far as its nodes answer, sorted by name.
+    ///
+    /// It reads this node first. A VM that has just left it then has at least that state on its destination.
     package nonisolated func machineStatuses() async -> [VMStatus] {
-        async let theirs = peers.answers { (peer) async throws(APIError) in try await peer.ownMachines() }
-        return await merge(ownStatuses(), Array(theirs.values.joined()), only: nil)
+        let ours = await ownStatuses()
+        let theirs = await peers.answers { (peer) async throws(APIError) in try await peer.ownMachines() }
+        return await merge(ours, Array(theirs.values.joined()), only: nil)
     }
 
     /// One element of ``machineStatuses()``. Its cost does not depend on the number of VMs.
     package nonisolated func machineStatus(of name: VMName) async -> VMStatus? {
-        async let theirs = peers.answers { (peer) async throws(APIError) in try await peer.ownMachine(name) }
-        return await merge([ownStatus(of: name)].compactMap(\.self), theirs.values.compactMap(\.self), only: name).first
+        let ours = await ownStatus(of: name)
+        let theirs = await peers.answers { (peer) async throws(APIError) in try await peer.ownMachine(name) }
+        return await merge([ours].compactMap(\.self), theirs.values.compactMap(\.self), only: name).first
     }
 
     /// The VMs in this node's copy of the configuration. It can lag, so the log repeats the checks of names and addresses.
