@@ -1,6 +1,8 @@
 // Conversions that run for every object of a list. A PowerShell function call takes about a hundred times as long.
+using System;
 using System.Collections;
 using System.Collections.Generic;
+using System.Globalization;
 
 namespace Apus
 {
@@ -14,6 +16,15 @@ namespace Apus
             string result = "";
             foreach (string word in text.Split('-')) result += word.Substring(0, 1).ToUpperInvariant() + word.Substring(1);
             return result;
+        }
+
+        /// <summary>Converts a date, its text, or milliseconds since 1970 to local time. Returns null for an absent field.</summary>
+        public static DateTime? ToLocalTime(object time)
+        {
+            if (time == null) return null;
+            if (time is DateTime) return ((DateTime)time).ToLocalTime();
+            if (time is string) return DateTime.Parse((string)time, CultureInfo.InvariantCulture);
+            return DateTimeOffset.FromUnixTimeMilliseconds(Convert.ToInt64(time)).LocalDateTime;
         }
 
         /// <summary>Returns the elements that are not null. A single value counts as one element.</summary>

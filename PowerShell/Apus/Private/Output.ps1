@@ -12,13 +12,6 @@ function ConvertTo-Output([string] $OutputType, [hashtable] $Extra = @{}) {
     }
 }
 
-function ConvertTo-LocalTime($Time) {
-    if ($null -eq $Time) { $null }
-    elseif ($Time -is [datetime]) { $Time.ToLocalTime() }
-    elseif ($Time -is [string]) { [datetime]::Parse($Time, [cultureinfo]::InvariantCulture) }
-    else { [DateTimeOffset]::FromUnixTimeMilliseconds($Time).LocalDateTime }
-}
-
 function ConvertTo-TimeSpan($Amount, [double] $UnitSeconds = 1) {
     if ($null -eq $Amount) { $null } else { [timespan] [long] ($Amount * $UnitSeconds * [timespan]::TicksPerSecond) }
 }
@@ -89,7 +82,7 @@ $script:OutputTypes = @{
             PreferredOwners = [Apus.Values]::ToList($vmStatus.policy.preferredOwners)
             PossibleOwners = [Apus.Values]::ToList($vmStatus.policy.possibleOwners)
             AntiAffinityClassName = $vmStatus.policy.apart
-            LastBackupTime = ConvertTo-LocalTime $vmStatus.backedUpAt
+            LastBackupTime = [Apus.Values]::ToLocalTime($vmStatus.backedUpAt)
             HardDrives = @(foreach ($vmDisk in $vmDefinition.disks) {
                     [pscustomobject] @{
                         Name = $vmDisk.name; SizeBytes = [long] $vmDisk.byteCount; IsThin = [bool] $vmDisk.isThin; MaximumIOPS = $vmDisk.iopsLimit
@@ -105,7 +98,7 @@ $script:OutputTypes = @{
             VMName = $null
             VMId = $null
             Name = $machineSnapshot.name
-            CreationTime = ConvertTo-LocalTime $machineSnapshot.takenAt
+            CreationTime = [Apus.Values]::ToLocalTime($machineSnapshot.takenAt)
             IncludesMemory = $null -ne $machineSnapshot.memoryByteCount
             Notes = $machineSnapshot.description
         } }
@@ -130,7 +123,7 @@ $script:OutputTypes = @{
             Name = $imageStatus.name
             SizeBytes = [long] $imageStatus.byteCount
             Volume = $imageStatus.volume
-            CreationTime = ConvertTo-LocalTime $imageStatus.addedAt
+            CreationTime = [Apus.Values]::ToLocalTime($imageStatus.addedAt)
             UsedBy = [Apus.Values]::ToList($imageStatus.usedBy)
         } }
     Network = { param($networkStatus) [ordered] @{
@@ -173,21 +166,21 @@ $script:OutputTypes = @{
             Repository = $backupPlanStatus.plan.repository
             At = ConvertTo-TimeSpan $backupPlanStatus.plan.minute 60
             TimeZone = $backupPlanStatus.plan.timeZone
-            NextRunTime = ConvertTo-LocalTime $backupPlanStatus.nextAt
+            NextRunTime = [Apus.Values]::ToLocalTime($backupPlanStatus.nextAt)
             Tag = $backupPlanStatus.plan.tag
             VMs = [Apus.Values]::ToList($backupPlanStatus.machines.name)
             Status = $backupPlanStatus.run.problem
         } }
     Backup = { param($keptBackup) [ordered] @{
             VMName = $keptBackup.machine
-            CreationTime = ConvertTo-LocalTime $keptBackup.date
+            CreationTime = [Apus.Values]::ToLocalTime($keptBackup.date)
             Plan = $keptBackup.plan
             IsDamaged = [bool] $keptBackup.isDamaged
             Id = $keptBackup.id
         } }
     Site = { param($siteStatus) [ordered] @{
             Name = $siteStatus.name
-            LastContactTime = ConvertTo-LocalTime $siteStatus.lastContact
+            LastContactTime = [Apus.Values]::ToLocalTime($siteStatus.lastContact)
             UsedBytes = [long] $siteStatus.usedBytes
             QuotaBytes = [long] $siteStatus.grant.quotaBytes
             Status = $siteStatus.problem
@@ -218,13 +211,13 @@ $script:OutputTypes = @{
             Subject = $clusterTask.subject
             Node = $clusterTask.node
             User = $clusterTask.requestedBy
-            StartTime = ConvertTo-LocalTime $clusterTask.startedAt
-            EndTime = ConvertTo-LocalTime $clusterTask.endedAt
+            StartTime = [Apus.Values]::ToLocalTime($clusterTask.startedAt)
+            EndTime = [Apus.Values]::ToLocalTime($clusterTask.endedAt)
             Status = $clusterTask.problem
         } }
     Event = { param($clusterEvent) [ordered] @{
             Id = $clusterEvent.id
-            Time = ConvertTo-LocalTime $clusterEvent.time
+            Time = [Apus.Values]::ToLocalTime($clusterEvent.time)
             Severity = [Apus.Values]::ToPascalCase($clusterEvent.severity)
             Message = $clusterEvent.sentence
             Code = $clusterEvent.code
