@@ -20,6 +20,9 @@ extension MovingMachine {
         let record = try await record(of: start(order), within: 120)
         try #require(record.outcome == .completed, "\(record)")
         #expect(try record.transferredBytes < #require(record.uncompressedBytes) / 10 * 9, "\(record)")
+        let log = try String(contentsOfFile: stage.lab.node(record.source.rawValue).serviceLog, encoding: .utf8)
+        let timeline = try #require(log.split(separator: "\n").last { $0.contains("switchover timeline") && $0.contains("\(record.id)") })
+        #expect(timeline.contains("postCopy") == order.postCopy, "\(timeline)")
         try await expectGoodMemory(on: order.destination)
     }
 }
