@@ -66,7 +66,7 @@ def create(count: int) -> Timings:
     yield "cli-apply-per-vm", milliseconds(lambda: run("apus", "apply", "vms.yaml", timeout=3_600)) / count
 
 
-def prepare() -> None:
+def prepare() -> Timings:
     Path("password").write_text(PASSWORD)
     run("apus", "user", "add", USER, "--role", "administrator", "--password-file", "password")
     run("apus", "user", "token", USER, "bench", "--directory", "identity")
@@ -81,7 +81,7 @@ def prepare() -> None:
     use_token()
     run(provider.name, "install")
     run(TOFU, "init")
-    run(TOFU, "apply", "-auto-approve")
+    yield "opentofu-create", milliseconds(lambda: run(TOFU, "apply", "-auto-approve"))
 
 
 def use_token() -> None:
@@ -158,15 +158,15 @@ def main() -> None:
     match sys.argv[1:]:
         case [directory, "create", count]:
             timings = create(int(count))
-        case [directory, "prepare" | "measure"]:
-            timings = measure() if sys.argv[2] == "measure" else iter([])
+        case [directory, "prepare"]:
+            timings = prepare()
+        case [directory, "measure"]:
+            timings = measure()
         case _:
             sys.exit(__doc__)
     os.chdir(directory)
     os.environ.update(HOME=os.getcwd(), PATH=f"{os.getcwd()}/bin:{os.environ['PATH']}", POWERSHELL_TELEMETRY_OPTOUT="1")
     try:
-        if sys.argv[2] == "prepare":
-            prepare()
         print(json.dumps(dict(timings)))
     except (BenchError, OSError, subprocess.SubprocessError) as error:
         sys.exit(str(error))

@@ -50,7 +50,9 @@ ENTRIES = [
     Entry("guest-net-send", "Guest network, send"),
     *disk_entries("guest", "iSCSI", "read-32"),
     *(Entry(f"eight-guests-disk-{verb}-32", f"iSCSI, 4 KiB {verb}s of eight VMs", is_optional=True) for verb in ("read", "write")),
-    *(Entry(f"diskd-cpu-{verb}", f"CPU time of `apus-diskd` for a 4 KiB {verb}", is_optional=True) for verb in ("read", "write")),
+    *(Entry(f"{prefix}diskd-cpu-{verb}-thread", f"{storage}, CPU time of the busiest thread of `apus-diskd` for a 4 KiB {verb}",
+            is_optional=True)
+      for prefix, storage in (("", "iSCSI"), ("local-", "Local file")) for verb in ("read", "write")),
     *disk_entries("ceph", "Ceph"),
     *disk_entries("local", "Local file", "write-1"),
     Entry("local-disk-read-sequential", "Local file, 1 MiB reads"),

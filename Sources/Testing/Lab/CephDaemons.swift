@@ -13,7 +13,7 @@ struct CephDaemons: Sendable {
     static func findSystem(for description: LabDescription, tools: LabTools) async throws(LabError) -> String? {
         guard description.storage.hasCeph else { return nil }
         if let release = ProcessInfo.processInfo.environment["APUS_CEPH_RELEASE"], !release.isEmpty {
-            return try await tools.system(of: release, hasCeph: true)
+            return try await tools.system(of: release, packages: "ceph-node")
         }
         let programs = ["ceph-mon", "ceph-osd"] + (description.ceph.hasManager ? ["ceph-mgr"] : [])
         guard programs.allSatisfy(LabBuilder.isInstalled) else {

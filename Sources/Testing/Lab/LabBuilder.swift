@@ -72,7 +72,7 @@ public struct LabBuilder: Sendable {
         var description = description
         let cephSystem = try await CephDaemons.findSystem(for: description, tools: tools)
         // The nodes get the client library of the same release.
-        if let cephSystem { description.systems = Dictionary(uniqueKeysWithValues: description.nodes.map { ($0, cephSystem) }) }
+        if let cephSystem { description = description.using(cephSystem) }
         try Files.makeFolder(folder.path)
         var record = LabRecord(
             description: description, tools: tools, credentials: .random(), nodes: nodes, isComplete: false)

@@ -171,3 +171,12 @@ public enum LabNetwork: String, Hashable, Sendable, Codable, CaseIterable {
     public static let clientAddress = "10.77.255.254"
     public static let clientAddress6 = "fd77::fffe"
 }
+
+extension LabDescription {
+    /// Returns this lab with the programs of another Debian release on all nodes; nil keeps those of the host.
+    public func using(_ system: String?) -> LabDescription {
+        var description = self
+        description.systems = system.map { system in Dictionary(uniqueKeysWithValues: nodes.map { ($0, system) }) }
+        return description
+    }
+}

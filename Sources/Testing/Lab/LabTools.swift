@@ -64,16 +64,15 @@ public struct LabTools: Hashable, Sendable, Codable {
         return whole
     }
 
-    /// The release for ``system(of:hasCeph:)`` whose QEMU supports fault tolerance.
+    /// The release for ``system(of:packages:)`` whose QEMU supports fault tolerance.
     public static let faultToleranceRelease = "trixie-backports"
 
     /// A folder with another release of Debian, for ``LabDescription/systems``; made first if need be, which takes minutes and a network. Needs the sources.
     ///
     /// - Parameters:
     ///   - release: Its codename. With the suffix `-backports`, the system has the QEMU of its backports.
-    ///   - hasCeph: Also installs the daemons and libraries of Ceph.
-    public func system(of release: String, hasCeph: Bool = false) async throws(LabError) -> String {
-        let packages = hasCeph ? "ceph-node" : "node"
+    ///   - packages: A package set of `Lab/setup.sh`.
+    public func system(of release: String, packages: String = "node") async throws(LabError) -> String {
         // The other system has only the checkout, and not the links to it in the build cache.
         let scripts = URL(filePath: self.scripts).resolvingSymlinksInPath().path
         try await Command.check([scripts + "/../Packaging/in-release", release, scripts + "/setup.sh", packages], seconds: 900)

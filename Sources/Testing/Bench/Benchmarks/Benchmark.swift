@@ -3,7 +3,6 @@ import ClusterModel
 import Foundation
 import Lab
 import NodeClient
-import Processes
 
 /// Something that can be measured by itself: `apus-bench --only NAME`.
 enum Benchmark: String, CaseIterable, Sendable {
@@ -23,6 +22,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     case guestLoad = "guest-load"
     case parallelGuests = "eight-guests"
     case dataPathCost = "diskd-cpu"
+    case localDataPathCost = "local-diskd-cpu"
     case everyday
     case firewall
     case connectionRecording = "connection-recording"
@@ -66,7 +66,8 @@ enum Benchmark: String, CaseIterable, Sendable {
     /// The benchmarks that run if none is named. They produce the table in Docs/performance.md.
     static let defaults: [Benchmark] = [
         .control, .liveEcho, .liveIdle, .liveCalm, .databaseLive, .databaseQuick, .databaseDrain, .compressionCost, .devicePause,
-        .guestLoad, .parallelGuests, .dataPathCost, .cephDisk, .localDisk, .everyday, .commit, .commitMany, .failoverHeld, .serviceMemory,
+        .guestLoad, .parallelGuests, .dataPathCost, .cephDisk, .localDisk, .localDataPathCost, .everyday, .commit, .commitMany,
+        .failoverHeld, .serviceMemory,
     ]
 
     /// The benchmarks that can have an earlier commit as their peer.
@@ -118,7 +119,7 @@ enum Benchmark: String, CaseIterable, Sendable {
         case .cephFailover: .cephFailover
         case .hyperconvergedFailover: .hyperconverged
         case .cephDisk: .cephVMs
-        case .localDisk: .localVMs
+        case .localDisk, .localDataPathCost: .localVMs
         case .localDirectory, .encryptedDisk: .directoryVMs
         case .replication, .siteMove, .siteFailover, .thinSiteFailover, .linkCuts, .ageDuringBackup: .sites
         case .siteLatency, .largeDisk, .largeData: .largeDisks
@@ -167,7 +168,7 @@ extension Stage {
         switch self {
         case .machines, .debian13VMs, .cephVMs, .localVMs, .directoryVMs:
             let storage: LabStorage = self == .machines || self == .debian13VMs ? .iscsi : self == .cephVMs ? .ceph : .local
-            let system = self == .debian13VMs ? try await Self.debian13(settings.tools) : nil
+            let system = self == .debian13VMs ? try await settings.tools.system(of: "trixie", packages: "bench-node") : nil
             let apus = try await LabStorage.$createsDirectories.withValue(self == .directoryVMs) {
                 try await ApusSide.up(settings.tools, storage: storage, system: system)
             }
@@ -239,16 +240,6 @@ extension Stage {
             }
         }
     }
-
-    /// Returns the directory of a Debian 13 system with QEMU 10 and libvirt.
-    private static func debian13(_ tools: LabTools) async throws -> String {
-        let system = try await tools.system(of: "trixie")
-        let scripts = URL(filePath: tools.scripts).resolvingSymlinksInPath().path
-        let result = try await hostCommand(
-            [scripts + "/../Packaging/in-release", "trixie", scripts + "/setup.sh", "bench-node"], seconds: 900)
-        guard result.isSuccess else { throw BenchError("Failed to install libvirt in \(system): \(result.errors)") }
-        return system
-    }
 }
 
 /// What the benchmarks of machines are given.
@@ -299,7 +290,7 @@ struct Bench: Sendable {
         case .databaseLive, .databaseQuick: try await databaseMigration(benchmark)
         case .compressionCost: try await compressionCost(benchmark)
         case .parallelGuests: try await parallelGuests(benchmark)
-        case .dataPathCost: try await dataPathCost(benchmark)
+        case .dataPathCost, .localDataPathCost: try await dataPathCost(benchmark)
         case .serviceMemory: try await serviceMemory(benchmark)
         case .diskPath: try await diskPath(benchmark)
         case .thinDisk: try await thinDisk(benchmark)

@@ -24,12 +24,18 @@ extension Bench {
         }
         try await overLimitedLink(Self.databaseRate) {
             megabits = try await lineRate(from: "n1", to: "n2")
-            var (ourRoute, peerRoute) = (Route(), Route())
+            var (ourRoute, peerRoute, isBestFirst) = (Route(), Route(), false)
             try await withPausedGuests(guest, apus, standard) {
                 best = try await fastest(standard, guest, &peerRoute)
                 try await sampler.measure(
                     plan(benchmark).pairs, ours: { try await apus.migrate(guest, &ourRoute).move },
-                    peer: { (try await standard.migrate(guest, &peerRoute).move, try await best.migrate(guest, &peerRoute).move) })
+                    peer: {
+                        // The settings alternate in their order, and therefore in their direction.
+                        isBestFirst.toggle()
+                        let first = try await (isBestFirst ? best : standard).migrate(guest, &peerRoute).move
+                        let second = try await (isBestFirst ? standard : best).migrate(guest, &peerRoute).move
+                        return isBestFirst ? (second, first) : (first, second)
+                    })
             }
         }
         func row(_ suffix: String, _ peer: String, _ goal: Double, _ seconds: (Move, (standard: Move, best: Move)) -> Double) throws -> Row
@@ -47,13 +53,13 @@ extension Bench {
         ]
     }
 
-    /// Migrates the guest once with each setting of libvirt's compression, and returns the fastest.
+    /// Migrates the guest in both directions with each setting of libvirt's compression, and returns the fastest.
     private func fastest(_ virsh: VirshSide, _ guest: GuestShape, _ route: inout Route) async throws -> VirshSide {
         var best = (side: virsh, seconds: Double.infinity)
         for (connections, level) in [(1, 1), (2, 1), (4, 1), (2, 3)] {
             var side = virsh
             side.compression = VirshSide.Compression(connections: connections, level: level)
-            let seconds = try await side.migrate(guest, &route).move.seconds
+            let seconds = try await (side.migrate(guest, &route).move.seconds + side.migrate(guest, &route).move.seconds) / 2
             progress("\(side.name): \(shortNumber(seconds)) s")
             if seconds < best.seconds { best = (side, seconds) }
         }

@@ -23,11 +23,17 @@ extension Bench {
     /// - Returns: The URL of the disk for `qemu-img`.
     func export(_ machine: VirtualMachine, on node: LabNode) throws -> String {
         try JSONEncoder().encode(machine.extents.mapValues { DataPathExport([$0]) }).write(to: exportFile(of: machine, on: node))
-        return "nbd+unix:///\(machine.definition.id.uuidString.lowercased())/root?socket=/run/apus/diskd/nbd.sock"
+        let socket = dataPath(of: machine, in: "/run/apus").machineSocket
+        return "nbd+unix:///\(machine.definition.id.uuidString.lowercased())/root?socket=\(socket)"
+    }
+
+    private func dataPath(of machine: VirtualMachine, in runtime: String) -> DataPathFolder {
+        apus.lab.description.storage == .iscsi
+            ? DataPathFolder(runtime: runtime) : DataPathFolder(runtime: runtime, backend: machine.ownershipSlot.disk)
     }
 
     func exportFile(of machine: VirtualMachine, on node: LabNode) -> URL {
-        URL(filePath: node.runtimeFolder + "/diskd/exports/\(machine.definition.id.uuidString.lowercased()).json")
+        URL(filePath: dataPath(of: machine, in: node.runtimeFolder).path + "/exports/\(machine.definition.id.uuidString.lowercased()).json")
     }
 
     private func diskPath(_ benchmark: Benchmark, _ machine: VirtualMachine) async throws -> [Row] {

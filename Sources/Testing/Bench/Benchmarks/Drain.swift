@@ -12,20 +12,21 @@ extension Bench {
     ///
     /// The peer is the time in which one TCP connection on that link would carry the bytes that QEMU sent, without compression.
     func drain(_ benchmark: Benchmark, of count: Int, _ guest: GuestShape, goal: Goal) async throws -> [Row] {
-        let names = try (1...count).map { try VMName("idle\($0)") }
+        let guests = apus.guests(count)
+        let names = try guests.map { try VMName($0.identity.name) }
         var sampler = PairSampler<DrainSample, Double>(benchmark.rawValue, progress: progress) {
             "\($0.bytes >> 20) MiB in \(shortNumber($0.seconds)) s, \(shortNumber($0.cpuPercent))% CPU; line rate \(shortNumber($1)) Mbit/s"
         }
         try await overLimitedLink(Self.drainRate) {
             for count in plan(benchmark).boots {
                 try await withCleanup {
-                    for (number, name) in names.enumerated() { try await bootIdle(name, guest, number: number + 1) }
+                    for side in guests { try await side.boot(guest) }
                     var route = Route()
                     try await sampler.measure(
                         count, ours: { try await drain(names, &route) },
                         peer: { try await lineRate(from: route.source, to: route.destination, seconds: 1.5) })
                 } cleanup: {
-                    for name in names { try await removeIdle(name) }
+                    for side in guests { try await side.remove() }
                 }
             }
         }
@@ -65,20 +66,5 @@ extension Bench {
         for name in names { try await apus.waitUntilReleased(name.rawValue, by: route.source) }
         route = route.reversed
         return DrainSample(seconds: seconds, bytes: records.compactMap(\.uncompressedBytes).reduce(0, +), cpuPercent: cpuPercent)
-    }
-
-    private func bootIdle(_ name: VMName, _ shape: GuestShape, number: Int) async throws {
-        let client = try apus.client("n1")
-        let definition = try apus.definition(name.rawValue, shape, mac: String(format: "52:54:00:77:05:%02x", number))
-        _ = try await client.createMachine(CreateMachineRequest(definition: definition))
-        _ = try await client.startMachine(name)
-        try await GuestConsole(try apus.lab.node("n1").runtimeFolder + "/machines/\(name)/serial.log").wait(
-            for: shape.readySign, seconds: 300)
-    }
-
-    private func removeIdle(_ name: VMName) async throws {
-        let client = try apus.client("n1")
-        _ = try await client.stopMachine(name, force: true)
-        try await client.call(Endpoints.purgeMachine, name)
     }
 }

@@ -52,7 +52,6 @@ struct EverydayBench: Sendable {
         try FileManager.default.createDirectory(atPath: cluster.directory, withIntermediateDirectories: true)
         try await cluster.lab.makeVolume()
         let creation = try await cluster.run("create", "\(vms)", on: "n1")
-        _ = try await cluster.run("prepare")
-        return (cluster, creation)
+        return (cluster, creation.merging(try await cluster.run("prepare")) { $1 })
     }
 }

@@ -13,18 +13,11 @@ extension Bench {
         let virsh = try requireVirsh(benchmark)
         let guest = GuestShape(memoryMiB: 256, dirty: nil, servesLoad: true)
         let metrics = LoadMetric.all(on: .iscsi, diskGoal: .ratioAtLeast(0.9)).filter { $0.key.hasSuffix("32") }
-        func guests<Tool: Side>(of side: Tool) -> [Tool] {
-            (0..<Self.parallelCount).map { number in
-                var side = side
-                side.identity.number = number
-                return side
-            }
-        }
         // An idle guest uses almost no CPU time, so the guests of the other side keep running.
         func rates(_ side: some Side) async throws -> [String: Double] {
             var sums: [String: Double] = [:]
             for metric in metrics {
-                sums[metric.key] = try await sum(guests(of: side).map(\.identity.address)) {
+                sums[metric.key] = try await sum(side.guests(Self.parallelCount).map(\.identity.address)) {
                     try await LoadMetric.rates(of: [metric], in: side.lab, at: $0, seconds: 1)[metric.key] ?? 0
                 }
             }
@@ -33,7 +26,7 @@ extension Bench {
         var sampler = LoadMetric.sampler(of: metrics, for: benchmark, progress: progress)
         var booted: [any Side] = []
         try await withCleanup {
-            for side in guests(of: apus) as [any Side] + guests(of: virsh) {
+            for side in apus.guests(Self.parallelCount) as [any Side] + virsh.guests(Self.parallelCount) {
                 try await side.boot(guest)
                 booted.append(side)
             }
@@ -49,7 +42,7 @@ extension Bench {
         }
     }
 
-    /// The CPU time of `apus-diskd` for a request of 4 KiB, with eight clients of `qemu-img bench` instead of guests.
+    /// The CPU time of `apus-diskd` and of its busiest thread for a request of 4 KiB, with eight clients of `qemu-img bench` instead of guests.
     func dataPathCost(_ benchmark: Benchmark) async throws -> [Row] {
         let (client, node) = (try apus.client("n1"), try apus.lab.node("n1"))
         var machines: [VirtualMachine] = []
@@ -63,16 +56,19 @@ extension Bench {
             let usage = ServiceUsage(node: node, program: "apus-diskd")
             var rows: [Row] = []
             for (operation, isWrite) in [("read", false), ("write", true)] {
-                var (costs, rates): ([Double], [Double]) = ([], [])
+                var (costs, threadCosts, rates): ([Double], [Double], [Double]) = ([], [], [])
                 for _ in 0..<runs {
-                    let before = try usage.processorTime()
+                    let (before, threadsBefore) = (try usage.processorTime(), try usage.threadTimes())
                     let duration = try await sum(disks) { try await seconds($0, isWrite, 16, node) } / Double(disks.count)
                     let requests = Double(disks.count * Self.requestCount)
                     costs.append((try usage.processorTime() - before) / .microseconds(1) / requests)
+                    let busiest = try usage.threadTimes().map { $0.value - threadsBefore[$0.key, default: .zero] }.max() ?? .zero
+                    threadCosts.append(busiest / .microseconds(1) / requests)
                     rates.append(requests / duration)
                 }
-                // One thread needs 5 µs for 200,000 requests per second.
-                rows.append(try Row("\(benchmark.rawValue)-\(operation)", unit: "µs", ours: costs, goal: .medianAtMost(5)))
+                rows.append(try Row("\(benchmark.rawValue)-\(operation)", unit: "µs", ours: costs))
+                // At 5 µs, the busiest thread allows 200,000 requests per second.
+                rows.append(try Row("\(benchmark.rawValue)-\(operation)-thread", unit: "µs", ours: threadCosts, goal: .medianAtMost(5)))
                 rows.append(try Row("\(benchmark.rawValue)-\(operation)-rate", unit: "IOPS", ours: rates))
             }
             return rows

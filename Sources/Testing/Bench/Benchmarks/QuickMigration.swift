@@ -26,7 +26,7 @@ extension Bench {
             for run in 1...runs {
                 let (source, destination) = run % 2 == 1 ? ("n1", "n2") : ("n2", "n1")
                 let rate = try await lineRate(from: source, to: destination)
-                let move = try await apus.move(from: source, to: destination, ["--quick"])
+                let move = try await apus.move(GuestShape.name, from: source, to: destination, ["--quick"])
                 guard let bytes = move.transferredBytes else { throw BenchError("apus did not report the transferred bytes.") }
                 line.append(rate)
                 ours.append(Double(bytes) * 8 / move.seconds / 1e6)

@@ -35,7 +35,7 @@ extension Bench {
 
     private func pauseOfMigration(_ guest: GuestShape) async throws -> Double {
         let pause = try await apus.trial(of: guest, Route()).move.pause()
-        try await apus.waitUntilReleased(by: Route().source)
+        try await apus.waitUntilReleased(GuestShape.name, by: Route().source)
         return pause
     }
 }

@@ -114,6 +114,18 @@ struct ServiceUsage: Sendable {
         }
     }
 
+    /// The CPU time of each thread, by thread ID.
+    func threadTimes() throws -> [String: Duration] {
+        var times: [String: Duration] = [:]
+        for process in services() {
+            for thread in try FileManager.default.contentsOfDirectory(atPath: "/proc/\(process)/task") {
+                times[thread] = text("/proc/\(process)/task/\(thread)/schedstat").flatMap { Int($0.prefix(while: \.isNumber)) }
+                    .map { .nanoseconds($0) }
+            }
+        }
+        return times
+    }
+
     /// Sets the peak resident memory to the current value (proc(5), clear_refs).
     func resetPeakMemory() throws {
         for process in services() {

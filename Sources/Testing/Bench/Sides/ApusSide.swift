@@ -70,33 +70,33 @@ struct ApusSide: Side {
         try await console.wait(for: shape.readySign, seconds: 300)
         guard shape.adapterModel != .virtio else { return }
         // An emulated adapter negotiates its link for some seconds.
-        try await waitUntil("the guest responds") { try await lab.guestResponds(at: GuestShape.address) }
+        try await waitUntil("the guest responds") { try await lab.guestResponds(at: identity.address) }
     }
 
     func scanMemory(_ route: Route) async throws {
-        try await waitUntilReleased(by: route.destination)
-        let (client, name) = (try client(route.source), try VMName(GuestShape.name))
+        try await waitUntilReleased(identity.name, by: route.destination)
+        let (client, name) = (try client(route.source), try VMName(identity.name))
         let order = MigrationOrder(vm: name, destination: try NodeName(route.destination), kind: .live, bandwidthBitsPerSecond: 8_000_000)
         let id = try await client.startMigration(order).id
         var progress: MigrationProgress? { get async throws { try await client.migrations().first { $0.id == id }?.progress } }
         try await waitUntil("the warm-up migration of Apus sends memory") { try await progress?.transferredBytes ?? 0 > 0 }
         _ = try await client.cancelMigration(of: name)
         try await waitUntil("the warm-up migration of Apus is cancelled") { try await progress?.phase == .cancelled }
-        try await waitUntilReleased(by: route.destination)
+        try await waitUntilReleased(identity.name, by: route.destination)
     }
 
     /// Waits until a node has cleaned up after a VM that left it. Until then, the node rejects that VM.
-    func waitUntilReleased(_ vm: String = GuestShape.name, by node: String) async throws {
+    func waitUntilReleased(_ vm: String, by node: String) async throws {
         let client = try client(node)
         try await waitUntil("\(node) has released \(vm)") { try await !client.ownMachines().contains { $0.machine.name.rawValue == vm } }
     }
 
     func move(_ guest: GuestShape, _ route: Route) async throws -> Move {
         let kind = guest.migratesQuickly ? ["--quick"] : ["--max-downtime", "\(guest.maxDowntimeMilliseconds)ms"]
-        return try await move(from: route.source, to: route.destination, kind + migrationOptions)
+        return try await move(identity.name, from: route.source, to: route.destination, kind + migrationOptions)
     }
 
-    func move(_ vm: String = GuestShape.name, from source: String, to destination: String, _ options: [String]) async throws -> Move {
+    func move(_ vm: String, from source: String, to destination: String, _ options: [String]) async throws -> Move {
         let words = [command, "vm", "migrate", vm, "--to", destination, "--json"] + options
         let start = ContinuousClock.now
         let result = try await lab.node(source).exec(words, seconds: 120)
@@ -135,14 +135,5 @@ struct ApusSide: Side {
         let name = try VMName(identity.name)
         if try await client.machine(name).state != .stopped { _ = try await client.stopMachine(name, force: true) }
         try await client.call(Endpoints.purgeMachine, name)
-    }
-}
-
-extension LabDescription {
-    /// Returns this lab with the programs of another Debian release on all nodes; nil keeps those of the host.
-    func using(_ system: String?) -> LabDescription {
-        var description = self
-        description.systems = system.map { system in Dictionary(uniqueKeysWithValues: nodes.map { ($0, system) }) }
-        return description
     }
 }

@@ -53,6 +53,15 @@ protocol Side: Sendable {
 }
 
 extension Side {
+    /// Returns a copy of this side for each of several guests.
+    func guests(_ count: Int) -> [Self] {
+        (0..<count).map { number in
+            var side = self
+            side.identity.number = number
+            return side
+        }
+    }
+
     /// Migrates the running guest under client traffic.
     func trial(of guest: GuestShape, _ route: Route) async throws -> Trial {
         // Under TCG, the first scan of each QEMU process stalls the guest for longer than a switchover (decision 0016).

@@ -157,7 +157,7 @@ struct VirshSide: Side {
 
     private func migrateArguments(_ route: Route = Route(), isLive: Bool = true) throws -> [String] {
         let address = try lab.node(route.destination).address(on: .migration) ?? ""
-        return ["migrate", GuestShape.name, "qemu+tcp://\(route.destination)/system", "--migrateuri", "tcp://\(address)"]
+        return ["migrate", identity.name, "qemu+tcp://\(route.destination)/system", "--migrateuri", "tcp://\(address)"]
             + (isLive ? ["--live"] : []) + (usesTLS ? ["--tls"] : [])
     }
 
@@ -166,16 +166,16 @@ struct VirshSide: Side {
         // In MiB per second.
         let migration = try source.start(["virsh", "-q"] + migrateArguments(route) + ["--bandwidth", "1"], seconds: 60)
         try await waitUntil("the warm-up migration of libvirt sends memory") {
-            let statistics = try await Self.virsh(source, ["domjobinfo", GuestShape.name, "--rawstats"])
+            let statistics = try await Self.virsh(source, ["domjobinfo", identity.name, "--rawstats"])
             return statistics.contains(#/memory_processed: *[1-9]/#)
         }
-        try await Self.virsh(source, ["domjobabort", GuestShape.name])
+        try await Self.virsh(source, ["domjobabort", identity.name])
         guard try await !migration.result().isSuccess else { throw BenchError("The warm-up migration of libvirt was not cancelled.") }
     }
 
     func move(_ guest: GuestShape, _ route: Route) async throws -> Move {
         let source = try lab.node(route.source)
-        try await Self.virsh(source, ["migrate-setmaxdowntime", GuestShape.name, "\(guest.maxDowntimeMilliseconds)"])
+        try await Self.virsh(source, ["migrate-setmaxdowntime", identity.name, "\(guest.maxDowntimeMilliseconds)"])
         let start = ContinuousClock.now
         if let plantedDelay { try await Task.sleep(for: plantedDelay) }
         let arguments = try migrateArguments(route, isLive: !guest.migratesQuickly) + (compression?.options ?? [])
@@ -183,7 +183,7 @@ struct VirshSide: Side {
         let took = ContinuousClock.now - start
         // At the destination, libvirt reports the time from the source's STOP event until it has resumed the guest.
         let statistics = try await Self.virsh(
-            try lab.node(route.destination), ["domjobinfo", GuestShape.name, "--completed", "--rawstats"])
+            try lab.node(route.destination), ["domjobinfo", identity.name, "--completed", "--rawstats"])
         let downtime = statistics.firstMatch(of: #/downtime: *(\d+)/#).flatMap { Double($0.1) }
         return Move(seconds: took / .seconds(1), blackoutMilliseconds: downtime)
     }
@@ -195,8 +195,8 @@ struct VirshSide: Side {
     /// Migrates the guest and copies its disk from LUN 2 to LUN 3, as between hosts without shared storage.
     func moveWithStorage(_ guest: GuestShape) async throws -> Move {
         let source = try lab.node("n1")
-        try await Self.virsh(source, ["migrate-setmaxdowntime", GuestShape.name, "\(guest.maxDowntimeMilliseconds)"])
-        try await Self.virsh(source, ["dumpxml", "--migratable", GuestShape.name])
+        try await Self.virsh(source, ["migrate-setmaxdowntime", identity.name, "\(guest.maxDowntimeMilliseconds)"])
+        try await Self.virsh(source, ["dumpxml", "--migratable", identity.name])
             .replacing("\(lab.sanTarget)/2", with: "\(lab.sanTarget)/3")
             .write(toFile: source.runtimeFolder + "/destination.xml", atomically: true, encoding: .utf8)
         let arguments = try migrateArguments() + ["--copy-storage-all", "--xml", "/run/apus/destination.xml"]
