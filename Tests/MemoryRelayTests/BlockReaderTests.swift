@@ -99,6 +99,8 @@ struct BlockReaderTests {
             memory = mmap.mmap(-1, 1 << 30)
             for offset in range(0, 1 << 30, 1 << 20):
                 memory[offset:offset + 16384] = os.urandom(2048) * 4 + bytes(8192)
+            # These get lower addresses, and fill the first pages of the process's list of mappings.
+            others = [mmap.mmap(-1, 1 << 21) for _ in range(200)]
             print(flush=True)
             input()
             """

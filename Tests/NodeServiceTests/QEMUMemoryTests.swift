@@ -1,8 +1,16 @@
+import Glibc
 import NodeHost
 import Testing
 
 @Suite("The memory of a QEMU process")
 struct QEMUMemoryTests {
+    @Test("The measurement covers all mappings of a process")
+    func allMappings() throws {
+        let memory = [UInt8](repeating: 1, count: 256 << 20)
+        #expect(try HostFacts.qemuMemoryMiB(of: getpid()) >= 256)
+        #expect(memory.last == 1)
+    }
+
     @Test("QEMU's own memory includes its swap, but neither guest memory nor files")
     func ownMemory() {
         let mappings = """

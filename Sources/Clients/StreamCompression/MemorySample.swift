@@ -20,7 +20,9 @@ public struct MemorySample: Hashable, Sendable {
     ///
     /// Pages that are not resident stay untouched, so the process does not grow.
     public init?(process: Int32) throws {
-        let mappings = try Self.dataMappings(in: String(contentsOfFile: "/proc/\(process)/maps", encoding: .isoLatin1))
+        // `String(contentsOfFile:)` would return only the first page of this file.
+        let maps = try FileHandle(forReadingFrom: URL(filePath: "/proc/\(process)/maps")).readToEnd() ?? Data()
+        let mappings = Self.dataMappings(in: String(decoding: maps, as: UTF8.self))
         let memory = try FileHandle(forReadingFrom: URL(filePath: "/proc/\(process)/mem"))
         let pageMap = try FileHandle(forReadingFrom: URL(filePath: "/proc/\(process)/pagemap"))
         let compressor = BlockCompressor()

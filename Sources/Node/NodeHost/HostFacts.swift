@@ -108,7 +108,7 @@ package enum HostFacts {
 
     /// The anonymous memory of a QEMU process, including swap, that is not guest memory. It blocks while the kernel scans all pages.
     package static func qemuMemoryMiB(of process: Int32) throws -> Int {
-        qemuMemoryMiB(inMappings: try String(contentsOfFile: "/proc/\(process)/smaps", encoding: .isoLatin1))
+        qemuMemoryMiB(inMappings: try text(of: "/proc/\(process)/smaps"))
     }
 
     /// Evaluates `/proc/PID/smaps`. QEMU applies `MADV_DONTFORK`, which is the flag `dc`, only to guest memory.
@@ -125,6 +125,11 @@ package enum HostFacts {
             }
         }
         return total >> 10
+    }
+
+    /// Reads a table in `/proc` to its end. `String(contentsOfFile:)` and `Data(contentsOf:)` return only its first page.
+    package static func text(of file: String) throws -> String {
+        String(decoding: try FileHandle(forReadingFrom: URL(filePath: file)).readToEnd() ?? Data(), as: UTF8.self)
     }
 
     /// What a file of the kernel says that has one line; nil when it cannot be read.

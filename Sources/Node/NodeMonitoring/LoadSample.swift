@@ -31,16 +31,17 @@ extension LoadSample {
     /// - Throws: When /proc does not say what it does on every Linux. A machine that has ended is left out.
     static func take(_ machines: [MeasuredMachine], _ exports: [DataPathStatus.Export]?) throws -> LoadSample {
         let memory = try HostFacts.memoryBytes()
-        guard let processors = KernelCounters.processors(in: try text(of: "/proc/stat")) else {
+        guard let processors = KernelCounters.processors(in: try HostFacts.text(of: "/proc/stat")) else {
             throw CocoaError(.fileReadCorruptFile, userInfo: [NSDebugDescriptionErrorKey: "/proc/stat has no cpu line"])
         }
-        let interfaces = KernelCounters.interfaces(in: try text(of: "/proc/net/dev"))
+        let interfaces = KernelCounters.interfaces(in: try HostFacts.text(of: "/proc/net/dev"))
         let exports = exports.map { Dictionary(grouping: $0) { DataPathFolder.machine(ofExport: $0.name) } }
         return LoadSample(
             time: .now, processors: processors, memoryBytes: memory.total, memoryAvailableBytes: memory.available,
             machines: machines.compactMap { machine in
                 // Its process may have ended since.
-                guard let text = try? text(of: "/proc/\(machine.processID)/stat"), let process = KernelCounters.process(in: text) else {
+                guard let text = try? HostFacts.text(of: "/proc/\(machine.processID)/stat"), let process = KernelCounters.process(in: text)
+                else {
                     return nil
                 }
                 var counts = [UsageCounts.Counter(figure: .processorTicks, place: ""): process.ticks]
@@ -57,14 +58,6 @@ extension LoadSample {
                     counts: counts,
                     guestMemoryBytes: machine.guestMemoryBytes)
             })
-    }
-
-    /// Piece by piece: the kernel gives a long file in several, and says that it has no length.
-    private static func text(of file: String) throws -> String {
-        let handle = try FileHandle(forReadingFrom: URL(filePath: file))
-        var bytes = Data()
-        while let more = try handle.read(upToCount: 1 << 16), !more.isEmpty { bytes += more }
-        return String(decoding: bytes, as: UTF8.self)
     }
 }
 

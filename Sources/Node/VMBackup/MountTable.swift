@@ -1,4 +1,4 @@
-import Foundation
+import NodeHost
 
 /// The mounted file systems of this node.
 package enum MountTable {
@@ -12,7 +12,7 @@ package enum MountTable {
     ///   - location: A path or an address.
     ///   - table: The contents of `/proc/self/mounts`.
     package static func isLocal(
-        _ location: String, in table: String? = try? String(contentsOfFile: "/proc/self/mounts", encoding: .utf8)
+        _ location: String, in table: String? = try? HostFacts.text(of: "/proc/self/mounts")
     ) -> Bool {
         var (length, type): (Int, Substring?) = (0, nil)
         for fields in (table ?? "").split(separator: "\n").map({ $0.split(separator: " ") }) where fields.count > 2 {

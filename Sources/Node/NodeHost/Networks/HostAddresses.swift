@@ -13,7 +13,7 @@ package final class HostAddresses: Sendable {
         cache.withLock { cache in
             if let cache, cache.expiry > .now { return cache.addresses }
             // A host without IPv6 has no such file.
-            let routes = ["route", "ipv6_route"].map { (try? String(contentsOfFile: "/proc/net/\($0)", encoding: .utf8)) ?? "" }
+            let routes = ["route", "ipv6_route"].map { (try? HostFacts.text(of: "/proc/net/\($0)")) ?? "" }
             guard let own = Self.interfaceAddresses() else { return cache?.addresses ?? [] }
             let addresses = Set(own + Self.gateways(ipv4: routes[0], ipv6: routes[1])).sorted { $0.description < $1.description }
             cache = (addresses, .now + Self.lifetime)

@@ -96,8 +96,7 @@ final class HostUses {
 
     private func table(_ path: String) -> [[Substring]] {
         do {
-            let text = String(decoding: try FileHandle(forReadingFrom: URL(filePath: root + path)).readToEnd() ?? Data(), as: UTF8.self)
-            return text.split(separator: "\n").map { $0.split(whereSeparator: \.isWhitespace) }
+            return try HostFacts.text(of: root + path).split(separator: "\n").map { $0.split(whereSeparator: \.isWhitespace) }
         } catch {
             problems.append("\(path) cannot be read")
             return []
