@@ -32,7 +32,7 @@ help:
 	@echo "make simulate simulate the cluster rules under faults: SEED=42 for one seed, SEEDS=1000 for a batch from SEED, STEPS=5000, STORM=log, cluster, failover, ceph, watchdog or checkpoint"
 	@echo "make demo     boot a VM from the SAN, migrate it and fail it over; STORAGE=ceph uses Ceph, KEEP=1 keeps the lab running, BIN=directory uses prebuilt programs"
 	@echo "make lab      start a lab of NODES=2 nodes, STORAGE=iscsi, ceph, mixed, nfs or local, PREFIX=$(PREFIX); \`apus lab down\` removes it"
-	@echo "make bench    run the default benchmarks (about 40 minutes), or continue an interrupted run; ONLY=name and SKIP=name select benchmarks, RUNS=12 sets the number of pairs"
+	@echo "make bench    run the default benchmarks (about an hour), or continue an interrupted run; ONLY=name and SKIP=name select benchmarks, RUNS=12 sets the number of pairs"
 	@echo "make bench-compare measure the checkout against the commit BASE, in pairs; ONLY=name selects benchmarks, RUNS=12 sets the number of pairs"
 	@echo "make bench-publish write the newest run, or RESULTS=file, to Docs/performance.md and README.md"
 	@echo "make package  build packages for this Debian release in build-packages/; DEBIAN=trixie selects another release, BIN=directory uses prebuilt programs"

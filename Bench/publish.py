@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Generates the results in Docs/performance.md, their chart and the figures in the README from one benchmark run."""
 import argparse
+import re
 import sys
 from pathlib import Path
 
@@ -98,7 +99,8 @@ def generate(root: Path, run: Run) -> dict[str, str]:
         raise BenchError(f"{problem} The measurements cannot be trusted. Repeat the controls with: make bench ONLY={CONTROL}")
     rows = rows_by_name(run)
     notes = "; ".join(sorted({note for report in reports(run).values() for note in report["notes"]}))
-    notes = notes.replace("TCG", "emulated guests (TCG)")
+    # Stages with different versions of QEMU share the accelerator.
+    notes = re.sub(r", (TCG|KVM); QEMU (?=[^;]*\1)", " and ", notes).replace("TCG", "emulated guests (TCG)")
     commit = origin["commit"][:8]
     source = f"These figures are from one run of commit {commit} on {origin['hardware']}, {notes}."
     return {

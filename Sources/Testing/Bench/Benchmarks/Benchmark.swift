@@ -73,7 +73,7 @@ enum Benchmark: String, CaseIterable, Sendable {
     /// The benchmarks that can have an earlier commit as their peer.
     static let comparable: [Benchmark] = [.liveEcho, .liveIdle, .liveCalm, .liveBusy, .liveQueues, .everyday]
 
-    /// Returns the plan of a paired benchmark. The default numbers fit all of ``defaults`` into about 40 minutes on two cores.
+    /// Returns the plan of a paired benchmark. The default numbers fit all of ``defaults`` into about an hour on two cores.
     ///
     /// - Parameter pairs: Replaces the default number of pairs.
     func plan(pairs: Int?) -> PairPlan {
