@@ -7,10 +7,10 @@ import { useMemo } from '../parts/element.js'
 export const pageOf = (...parts) => `#/${parts.map(encodeURIComponent).join('/')}`
 
 /**
- * The events that name somebody or something.
+ * The events of a VM, a node, a volume or another object.
  * @param {string} name
  */
-export const eventsAbout = name => `${pageOf('events')}?about=${encodeURIComponent(name)}`
+export const eventsAbout = name => `${pageOf('events')}?object=${encodeURIComponent(name)}`
 
 /** @param {string} page */
 export const go = page => { location.hash = page }

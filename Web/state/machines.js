@@ -1,8 +1,18 @@
+import { shownName } from '../words/names.js'
 import { byName } from '../words/numbers.js'
 import { securityOf } from './secure-boot.js'
 
-/** @param {VMStatus} machine */
+/**
+ * The identifier of a VM, for keys, URLs and commands.
+ * @param {VMStatus} machine
+ */
 export const nameOf = machine => machine.machine.definition.name
+
+/**
+ * The name of a VM as its user typed it.
+ * @param {VMStatus} machine
+ */
+export const displayNameOf = machine => shownName(machine.machine.definition)
 
 /** @param {VMStatus} machine */
 export const isTemplate = machine => machine.machine.definition.isTemplate === true
@@ -66,7 +76,7 @@ export function freeName(name, { machines }) {
  * @returns {VMStatus[]}
  */
 export const sortedMachines = remembered(cluster => cluster.machines, machines =>
-  [...machines.values()].sort((a, b) => byName(nameOf(a), nameOf(b))))
+  [...machines.values()].sort((a, b) => byName(displayNameOf(a), displayNameOf(b))))
 
 /** @param {Cluster} cluster @returns {Map<string, VMStatus[]>} the machines of each node, the largest first */
 export const machinesByOwner = remembered(cluster => cluster.machines, machines => {

@@ -31,6 +31,7 @@ export function Wizard({ title, note, cancel, steps }) {
   const hasSteps = steps.length > 1
   const input = useRef({ isEntered: false, isSubmitted: false }).current
   const discard = () => { input.isEntered = false }
+  const recordEdit = () => Object.assign(input, { isEntered: true, isSubmitted: false })
   // A step with its own buttons shows progress or a result. Submitted input is at risk again only if the node has rejected it.
   const isRejected = () => !isBusy && Boolean(document.querySelector('.body .refused'))
   useLeaveGuard(() => input.isEntered && !work && !step.buttons && (!input.isSubmitted || isRejected()), discard)
@@ -59,7 +60,7 @@ export function Wizard({ title, note, cancel, steps }) {
       h('h1', title, note && h('small', note)),
       hasSteps && h('ol', steps.map(({ title }, index) =>
         h('li', { key: title, className: index + 1 < at && 'is-done', 'aria-current': index + 1 === at ? 'step' : undefined }, title)))),
-    h('div.body', { key: at, onChange: () => Object.assign(input, { isEntered: true, isSubmitted: false }) },
+    h('div.body', { key: at, onChange: recordEdit, onInput: recordEdit },
       !isLive && h(Disconnected),
       h('h2', { tabIndex: -1 }, step.title),
       step.show()),

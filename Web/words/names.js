@@ -5,6 +5,12 @@
 export const isOperatorName = name => /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(name)
 
 /**
+ * The name of a VM, a snapshot or an image as its user typed it.
+ * @param {{ name: string, displayName?: string }} object
+ */
+export const shownName = ({ name, displayName }) => displayName ?? name
+
+/**
  * A name for one more: data1, data2.
  * @param {string} stem
  * @param {{ name: string }[]} taken
