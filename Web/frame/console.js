@@ -6,6 +6,7 @@ import { Manual } from '../views/manual.js'
 import { pageAt } from '../views/pages.js'
 import { SignInOver, SignInPage } from '../views/sign-in.js'
 import { ContextMenu } from './context-menu.js'
+import { Delays } from './delays.js'
 import { useKeys } from './keys.js'
 import { Palette } from './palette.js'
 import { Tasks } from './tasks.js'
@@ -42,7 +43,9 @@ function Frame() {
     onKeyDown: event => { if (event.key === 'Escape') setDrawer('') },
   },
     h('a.skip', { href: '#page', onClick: event => { event.preventDefault(); document.getElementById('page')?.focus() } }, 'Skip to content'),
-    h(Top, { openPalette, toggleTasks: () => setTasks(!hasTasks), toggleDrawer: name => setDrawer(drawer === name ? '' : name) }),
+    h('div.top-area',
+      h(Top, { openPalette, toggleTasks: () => setTasks(!hasTasks), toggleDrawer: name => setDrawer(drawer === name ? '' : name) }),
+      h(Delays)),
     h(Tree),
     pageAt(parts, query),
     h(Tasks, { isOpen: hasTasks, setOpen: setTasks }),

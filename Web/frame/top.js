@@ -1,6 +1,7 @@
 import { h, useEffect, useRef, useState } from '../parts/element.js'
 import { Icon, Sign } from '../parts/sign.js'
 import { pageOf } from '../state/address.js'
+import { delayOf } from '../state/cluster.js'
 import { complaints } from '../state/complaints.js'
 import { signOut } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
@@ -15,7 +16,7 @@ export function Top({ openPalette, toggleTasks, toggleDrawer }) {
   const cluster = useCluster()
   const isLive = useStore(state => state.connection.isLive)
   const { tone, word: sentence } =
-    isLive ? verdictOf(cluster.status?.protection, complaints(cluster)) : reportCondition(undefined)
+    isLive ? verdictOf(cluster.status?.protection, complaints(cluster), delayOf(cluster, 'cluster') !== undefined) : reportCondition(undefined)
   const running = tasksOf(cluster).filter(task => !task.outcome).length
   return h('header.top',
     h('button.tool.drawer', { onClick: () => toggleDrawer('tree'), 'aria-label': 'Cluster tree' }, h(Icon, { name: 'menu' })),

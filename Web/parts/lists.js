@@ -4,13 +4,18 @@ import { inConsole } from '../words/commands.js'
 import { severities } from '../words/conditions.js'
 import { moment } from '../words/times.js'
 import { h, useContext, useEffect, useRef } from './element.js'
+import { EventDetails } from './event-details.js'
 import { RemedyContext, RemedyControl, remediesIn, withCode } from './message.js'
 import { ConditionSign, Sign } from './sign.js'
 
 /** @param {{ events: ClusterEvent[] }} props */
 export const EventList = ({ events }) => events.length === 0 ? h('p.quiet', 'No events.')
-  : h('ul.events', events.map(({ id, time, severity, sentence }) => h('li', { key: id },
-    h('time', moment(time)), h('span', h(ConditionSign, { is: severities[severity] })), h('bdi', sentence))))
+  : h('ul.events', events.map(event => h('li', { key: event.id },
+    h('time', moment(event.time)), h('span', h(ConditionSign, { is: severities[event.severity] })),
+    h('div', h('bdi', event.sentence), ' ', event.user && h('small.quiet', 'User: ', h('bdi', event.user)), h(EventDetails, { event })))))
+
+/** @type {Partial<Record<Tone, string>>} */
+const toneWords = { bad: 'Error', unknown: 'Unknown', quiet: 'Notice' }
 
 /**
  * What is wrong, what else it affects, and what to do.
@@ -24,7 +29,7 @@ function Banner({ item: { tone, what, why = '', effects = [], to, open, vm, warn
   const actions = useContext(RemedyContext)
   const remedies = [what, why].flatMap(text => remediesIn(text, vm))
   return h('li', { className: `is-${tone}` },
-    h('span', h(Sign, { name: tone, tone, word: tone === 'bad' ? 'Error' : tone === 'unknown' ? 'Unknown' : 'Warning' })),
+    h('span', h(Sign, { name: tone === 'quiet' ? 'mark' : tone, tone, word: toneWords[tone] ?? 'Warning' })),
     h('p', h('b', withCode(inConsole(what))), ' ', withCode([...effects, why].map(inConsole).join(' '))),
     h('div.remedies',
       remedies.map((remedy, index) => h(RemedyControl, { key: index, remedy, className: 'button is-slim' },

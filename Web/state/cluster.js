@@ -1,6 +1,7 @@
 /** @type {Cluster} */
 export const emptyCluster = {
   nodes: new Map(), machines: new Map(), disks: new Map(), tasks: new Map(), load: new Map(), events: [],
+  delayed: [], awaited: [],
 }
 
 const eventsKept = 2000
@@ -18,8 +19,11 @@ export function fold(cluster, changes) {
   const evicted = members ? [...cluster.nodes.keys()].filter(name => !members.has(name)) : []
   // The last measurement of an unreachable node must not appear as current.
   const absent = status?.nodes.filter(node => !node.isPresent && cluster.load.has(node.name)).map(node => node.name) ?? []
+  const delayed = changes.delayed ?? cluster.delayed
+  // The first line omits a source that is delayed. An empty source can later end its delay without a line of its own.
+  const awaited = delayed.map(({ source }) => source).filter(source => !changes[source] && (!cluster.status || cluster.awaited.includes(source)))
   return {
-    status,
+    status, delayed, awaited,
     nodes: merge(cluster.nodes, changes.nodes, node => node.name, evicted),
     machines: merge(cluster.machines, changes.machines, machine => machine.machine.definition.name, gone.machines),
     disks: merge(cluster.disks, changes.disks, disk => disk.id, gone.disks),
@@ -28,6 +32,20 @@ export function fold(cluster, changes) {
     events: changes.events ? withEvents(cluster.events, changes.events) : cluster.events,
   }
 }
+
+/**
+ * Whether a source has delivered data. Until then, an empty list does not mean that there is nothing.
+ * @param {Cluster} cluster
+ * @param {DataSource} source
+ */
+export const isLoaded = ({ status, awaited }, source) => Boolean(status) && !awaited.includes(source)
+
+/**
+ * The age of the data of a source in seconds; undefined if the data is current.
+ * @param {Cluster} cluster
+ * @param {DataSource} source
+ */
+export const delayOf = ({ delayed }, source) => delayed.find(delay => delay.source === source)?.ageSeconds
 
 /**
  * @template T
@@ -49,7 +67,7 @@ function merge(known, items = [], key, gone = []) {
  * @param {ClusterEvent[]} known
  * @param {ClusterEvent[]} more
  */
-export function withEvents(known, more) {
+function withEvents(known, more) {
   const byID = new Map([...known, ...more].map(event => [event.id, event]))
   return [...byID.values()].sort((a, b) => b.id - a.id).slice(0, eventsKept)
 }

@@ -8,11 +8,16 @@ import { change, current, until } from './store.js'
 const pace = 500
 const pauseBeforeRetry = 3000
 const patience = 60_000
+/** The seconds for which the page can be without a stream before it reports its data as old. */
+const secondsWithoutStream = 6
+/** A frozen node accepts a connection, but never responds. */
+const responseTimeout = 15_000
 /** Passes are good for an hour. */
 const pauseBetweenPasses = 20 * 60_000
 
 /** Keeps the browser's copy of the cluster up to date for as long as somebody looks at the page. */
 export async function keepConnected() {
+  setInterval(watchSilence, 1000)
   for (;;) {
     await until(state => state.session?.cluster && !state.session.lacksSecondFactor)
     await untilSeen()
@@ -44,6 +49,18 @@ const untilSeen = () => new Promise(resolve => {
 })
 
 let heardAt = Date.now()
+let silentSeconds = 0
+
+/**
+ * Reports old data while a new stream is awaited, for example after the tab was hidden. An open stream detects silence itself.
+ * This counts ticks instead of reading the clock, because a page that was blocked could not hear anything.
+ */
+function watchSilence() {
+  const { cluster, connection, session, hasSessionEnded } = current()
+  const expectsData = cluster.status && connection.isLive && session?.cluster && !session.lacksSecondFactor && !hasSessionEnded && !document.hidden
+  silentSeconds = expectsData ? silentSeconds + 1 : 0
+  if (silentSeconds > secondsWithoutStream) lose()
+}
 
 /** @param {AbortSignal} signal */
 async function followChanges(signal) {
@@ -57,10 +74,20 @@ async function followChanges(signal) {
     drawnAt = Date.now()
     change({ cluster })
   }
+  const request = new AbortController()
+  signal.addEventListener('abort', () => request.abort())
+  // The request also waits while the user signs in again.
+  const timeout = setInterval(() => { if (!current().hasSessionEnded) request.abort() }, responseTimeout)
+  const heard = () => {
+    clearInterval(timeout)
+    // A keep-alive confirms only the data that this stream has delivered.
+    if (cluster) [heardAt, silentSeconds] = [Date.now(), 0]
+  }
   try {
-    for await (const changes of follow('/v1/changes', signal, () => { heardAt = Date.now() })) {
+    for await (const changes of follow('/v1/changes', request.signal, heard)) {
       const isFirst = !cluster
       cluster = fold(cluster ?? emptyCluster, changes)
+      heard()
       if (isFirst) {
         change({ cluster, connection: { ...current().connection, isLive: true, answering: [], retryAt: undefined } })
         learnDoors()
@@ -71,6 +98,7 @@ async function followChanges(signal) {
   } finally {
     clearTimeout(drawTimer)
     clearInterval(passes)
+    clearInterval(timeout)
   }
 }
 

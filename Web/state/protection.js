@@ -21,6 +21,13 @@ export const impactOf = (node, { status }) => status?.protection?.nodes.find(imp
 export const problemsOfNode = (node, { status }) => status?.protection?.problems.filter(problem => problem.node === node) ?? []
 
 /**
+ * The problems that affect a volume, the most severe first.
+ * @param {string} label
+ * @param {Cluster} cluster
+ */
+export const problemsOfVolume = (label, { status }) => status?.protection?.problems.filter(problem => problem.volumes?.includes(label)) ?? []
+
+/**
  * The problems of the node itself, the most severe first. A failover problem names the VM's owner, but its cause is elsewhere.
  * @param {string} node
  * @param {Cluster} cluster

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { emptyCluster, fold } from '../state/cluster.js'
-import { impactOf, needsAttention, protectionOf } from '../state/protection.js'
+import { impactOf, needsAttention, problemsOfVolume, protectionOf } from '../state/protection.js'
 import { inactiveReason, machineCondition, nodeCondition } from '../words/conditions.js'
 import { impactCondition, protectionDetails, protectionSummary, reportCondition, verdictOf } from '../words/protection.js'
 
 Object.assign(globalThis, { React: {}, addEventListener: () => {} })
-const { complaints, complaintsOf } = await import('../state/complaints.js')
+const { complaints, complaintsOf, notices } = await import('../state/complaints.js')
 const { expectedDowntime } = await import('../state/prediction.js')
 
 const vm = (name, more) => ({ owner: 'n1', state: 'running', machine: { definition: { name } }, ...more })
@@ -60,19 +60,33 @@ test('A VM that cannot be queried is not called stopped', () => {
 test('One cause is one banner with the tone of its worst effect, and counts once in the top bar', () => {
   const cause = { kind: 'quorum', severity: 'warning', message: 'No witness.', remedy: 'Set one.', machines: [], id: 'quorum-1' }
   const effect = { kind: 'failover', severity: 'critical', message: 'No failover. No quorum.', remedy: 'Set one.', machines: ['a'], causedBy: cause.id }
-  const protection = report([effect, cause])
+  const protection = { ...report([effect, cause]), verdict: 'critical', summary: '1 problem needs attention.' }
   const banners = complaints(clusterWith(protection))
   assert.deepEqual(banners.map(({ tone, effects, warningID }) => [tone, effects, warningID]), [['bad', ['No failover.'], undefined]])
-  assert.deepEqual(verdictOf(protection, banners), { sign: 'bad', tone: 'bad', word: '1 problem: No witness.' })
+  assert.deepEqual(verdictOf(protection, banners), { sign: 'bad', tone: 'bad', word: '1 problem needs attention. No witness.' })
   assert.deepEqual(complaintsOf([effect]).map(({ what }) => what), [effect.message])
 })
 
-test('A notice is shown once, and the top bar is not green beside it', () => {
+test('A notice is listed apart from the problems, and leaves the top bar green', () => {
   const notice = { kind: 'backup', severity: 'warning', message: 'No backup.', remedy: '', machines: [], id: 'backup-1', canAcknowledge: true }
-  const protection = { ...report([]), notices: [notice] }
-  const banners = complaints(fold(emptyCluster, { cluster: { protection, nodes: [], otherWarnings: [notice.message] } }))
-  assert.deepEqual(banners.map(({ warningID }) => warningID), [notice.id])
-  assert.equal(verdictOf(protection, banners).tone, 'warning')
+  const protection = { ...report([]), summary: '1 notice needs review.', notices: [notice] }
+  const cluster = clusterWith(protection)
+  assert.deepEqual(notices(cluster).map(({ tone, warningID }) => [tone, warningID]), [['quiet', notice.id]])
+  assert.deepEqual(verdictOf(protection, complaints(cluster)), { sign: 'good', tone: 'good', word: protection.summary })
+})
+
+test('A SAN outage is one banner that links its volume, and the console adds none for the paused VM', () => {
+  const outage = { kind: 'storage', severity: 'critical', message: 'No node can reach csv1. 1 VM is paused.', machines: ['pg1'], volumes: ['csv1'], id: 'a' }
+  const effect = { kind: 'vm', severity: 'critical', message: 'pg1 is paused.', machines: ['pg1'], causedBy: 'a' }
+  const cluster = fold(emptyCluster, {
+    cluster: { protection: report([outage, effect, effect]), nodes: [], otherWarnings: ['Slow.'] }, machines: [vm('pg1', { state: 'io-error' })],
+  })
+  assert.deepEqual(complaints(cluster).map(({ what, effects, to }) => [what, effects, to]), [[outage.message, [effect.message], '#/storage/csv1']])
+  assert.deepEqual(['csv1', 'csv2'].map(label => problemsOfVolume(label, cluster)), [[outage], []])
+})
+
+test('A delayed report is unknown, even if it found no problems', () => {
+  assert.equal(verdictOf(report([]), [], true).tone, 'unknown')
 })
 
 test('The expected downtime of a live migration is never above its limit', () => {

@@ -1,6 +1,7 @@
 import { withdraw } from '../actions/acknowledgments.js'
 import { h } from '../parts/element.js'
 import { linked } from '../parts/message.js'
+import { exportButton } from '../parts/table.js'
 import { refusal } from '../state/session.js'
 import { useStore } from '../state/store.js'
 import { moment } from '../words/times.js'
@@ -12,7 +13,10 @@ import { moment } from '../words/times.js'
 export function Acknowledgments({ acknowledgments }) {
   const mayWithdraw = useStore(state => !refusal(state.session, 'administrator'))
   return h('section.attention',
-    h('h2.subhead', 'Acknowledged warnings'),
+    h('div.list-summary', h('h2', 'Acknowledged warnings'), exportButton({
+      name: 'acknowledged warnings', rows: acknowledgments,
+      record: ({ message, user, reason, acknowledgedAt }) => ({ Warning: message, User: user, Reason: reason, Time: new Date(acknowledgedAt) }),
+    })),
     h('ul.acknowledged', acknowledgments.map(({ id, message, user, reason, acknowledgedAt }) => h('li', { key: id },
       h('div',
         h('p', linked(message)),

@@ -1,94 +1,82 @@
 import { writeNote } from '../actions/cluster.js'
 import { Page } from '../frame/page.js'
-import { h, useEffect, useRef, useState } from '../parts/element.js'
+import { h, memo, useEffect, useRef } from '../parts/element.js'
+import { EventDetails } from '../parts/event-details.js'
 import { Heading, heads } from '../parts/heading.js'
+import { LogFilterBar, useLogFilter } from '../parts/log-filter.js'
+import { linked } from '../parts/message.js'
 import { saveJSON } from '../parts/save-file.js'
 import { ConditionSign } from '../parts/sign.js'
-import { useFilter } from '../state/address.js'
-import { call, route } from '../state/calls.js'
-import { withEvents } from '../state/cluster.js'
-import { useCluster, useStore } from '../state/store.js'
+import { exportButton } from '../parts/table.js'
+import { pageOf, withQuery } from '../state/address.js'
+import { eventSearch, useEvents } from '../state/event-search.js'
+import { queryOf } from '../state/log-filter.js'
+import { allEvents } from '../state/log-pages.js'
+import { refusal } from '../state/session.js'
+import { useStore } from '../state/store.js'
 import { severities } from '../words/conditions.js'
+import { eventRecord } from '../words/events.js'
 import { counted } from '../words/numbers.js'
 import { clock, day } from '../words/times.js'
 import { EventTimes } from './event-times.js'
 
-/** @type {{ severity: ClusterEventSeverity | '', label: string }[]} */
-const choices = [{ severity: '', label: 'All' }, { severity: 'warning', label: 'Warnings' }, { severity: 'error', label: 'Errors' }]
+const severityLabels = { '': 'All', warning: 'Warnings and errors', error: 'Errors' }
 
+/** The event log. The node searches its whole archive. */
 export function Events() {
-  const cluster = useCluster()
+  const members = useStore(state => state.cluster.status?.nodes)
   const session = useStore(state => state.session)
-  const [about, setAbout] = useFilter('about')
-  const [severity, setSeverity] = useFilter('severity')
-  const { events, more, isAll } = useHistory(cluster.events)
-  const nodes = new Map(cluster.status?.nodes.map(node => [node.id, node.name]))
-  const wanted = about.toLowerCase()
-  const shown = events.filter(event => (!severity || event.severity === severity)
-    && [event.sentence, event.cause, event.machine, event.user, nodes.get(event.node ?? -1)].join('\n').toLowerCase().includes(wanted))
-  const end = useSight(more, shown.length)
+  const [filter, setFilter] = useLogFilter()
+  const { events, isComplete, problem, loadOlder } = useEvents(filter)
+  const shown = events ?? []
+  const nodeOf = (/** @type {ClusterEvent} */ event) => members?.find(({ id }) => id === event.node)?.name
+  const end = useSight(loadOlder, events)
+  const auditPage = withQuery(pageOf('audit'), queryOf({ ...filter, about: '', severity: '' }))
   return h(Page, {
     title: 'Events', isFull: true, shell: 'apus events --follow',
-    actions: [[writeNote(session), { label: 'Save as JSON', run: () => saveJSON('events.json', shown) }]],
+    actions: [[
+      writeNote(session), { label: 'Open audit log', to: auditPage, reason: refusal(session, 'administrator') },
+      { label: 'Save as JSON', run: () => saveJSON('events.json', shown) },
+    ]],
   },
     h(Heading, { title: 'Events' }),
-    h('div.toolbar',
-      h('input.input', {
-        type: 'search', placeholder: 'Text, VM, node or user', 'aria-label': 'Filter', value: about,
-        onChange: event => setAbout(event.target.value),
-      }),
-      h('span.choice', { role: 'group', 'aria-label': 'Severity' }, choices.map(({ severity: choice, label }) =>
-        h('button', { key: choice, 'aria-pressed': choice === severity, onClick: () => setSeverity(choice) },
-          choice && h(ConditionSign, { is: severities[choice] }), label)))),
-    h(EventTimes, { events: shown }),
+    h(LogFilterBar, { filter, set: setFilter, example: 'Message, change or cause' },
+      h('label', h('span', 'Severity'),
+        h('select.input', { 'aria-label': 'Severity', value: filter.severity, onChange: event => setFilter({ severity: event.target.value }) },
+          Object.entries(severityLabels).map(([value, label]) => h('option', { key: value, value }, label))))),
+    problem && h('p.bad.log-problem', { role: 'alert' }, 'The events cannot be updated. ', linked(problem)),
+    h(EventTimes, { events: shown, until: filter.until }),
     h('div.scroll', { tabIndex: 0, role: 'region', 'aria-label': 'Events' },
-      h('table.log',
-        heads({ Time: '', Event: '', Node: 'less', Cause: 'less' }),
+      shown.length > 0 && h('table.log',
+        heads({ Time: '', Event: '', Node: 'less', User: 'less' }),
         h('tbody', shown.flatMap((event, index) => [
           isNewDay(event, shown[index - 1]) && h('tr.day', { key: `day-${event.id}` },
             h('th', { colSpan: 4, scope: 'rowgroup' }, day(event.time))),
-          h(EventRow, { key: event.id, event, node: nodes.get(event.node ?? -1) }),
+          h(EventRow, { key: event.id, event, node: nodeOf(event), search: filter.about }),
         ]))),
-      h('p.end', { ref: end }, isAll ? 'No older events.' : 'Loading older events…')),
-    h('p.foot', h('span', { role: 'status' }, counted(shown.length, 'event'))))
+      h('p.end', { ref: end }, isComplete ? shown.length ? 'No older events.' : 'No events match the filter.'
+        : !problem ? events ? 'Loading older events…' : 'Loading…'
+        : events && h('button.button.is-slim', { onClick: loadOlder }, 'Load older events'))),
+    h('p.foot',
+      h('span', { role: 'status' }, events && `${isComplete ? '' : 'The newest '}${counted(shown.length, 'event')}`),
+      exportButton({
+        name: 'events', rows: isComplete ? shown : () => allEvents(eventSearch(filter)), record: event => eventRecord(event, nodeOf(event)),
+      })))
 }
 
 /** @param {ClusterEvent} event @param {ClusterEvent | undefined} before */
-const isNewDay = (event, before) => !before || day(event.time) !== day(before.time)
+const isNewDay = (event, before) => !before || new Date(event.time).toDateString() !== new Date(before.time).toDateString()
 
-/** @param {{ event: ClusterEvent, node?: string }} props */
-function EventRow({ event, node }) {
-  const who = event.user && !event.cause?.includes(event.user) && `by ${event.user}`
-  return h('tr',
-    h('td.quiet', clock(event.time)),
-    h('td', h(ConditionSign, { is: severities[event.severity] }), ' ', h('bdi', event.sentence)),
-    h('td.less', node ?? '-'),
-    h('td.quiet.less', h('bdi', [event.cause, who].filter(Boolean).join(', '))))
-}
+/** @type {Component<{ event: ClusterEvent, node?: string, search: string }>} */
+const EventRow = memo(({ event, node, search }) => h('tr',
+  h('td.quiet', clock(event.time)),
+  h('td', h(ConditionSign, { is: severities[event.severity] }), ' ', h('bdi', event.sentence), h(EventDetails, { event, search }),
+    event.user && h('p.cause.on-phone', 'User: ', h('bdi', event.user))),
+  h('td.less', node ?? '-'),
+  h('td.less', event.user ? h('bdi', event.user) : h('span.quiet', '-'))))
 
 /**
- * New events come with the stream; older ones are read when somebody scrolls down to them.
- * @param {ClusterEvent[]} latest
- */
-function useHistory(latest) {
-  const [older, setOlder] = useState(/** @type {ClusterEvent[]} */ ([]))
-  const [isAll, setAll] = useState(false)
-  const isBusy = useRef(false)
-  const events = older.length ? withEvents(latest, older) : latest
-  const more = async () => {
-    if (isBusy.current || isAll) return
-    isBusy.current = true
-    const oldest = events[events.length - 1]?.id ?? 0
-    const found = await call('GET', route('cluster', 'events', 'before', String(oldest))).catch(() => [])
-    isBusy.current = false
-    if (found.length) setOlder(older => withEvents(older, found))
-    else setAll(true)
-  }
-  return { events, more, isAll }
-}
-
-/**
- * Acts whenever an element is in sight, and again while it stays so.
+ * Calls a function when an element scrolls into view, and again for each new value of `again` while it stays there.
  * @param {() => void} act
  * @param {unknown} again
  */

@@ -3,13 +3,16 @@ import { h, together } from '../parts/element.js'
 import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
+import { VMLink, vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { planSummary, withoutPlan } from '../state/backup-summary.js'
 import { route, useAnswer } from '../state/calls.js'
+import { delayOf, isLoaded } from '../state/cluster.js'
 import { volumesOf } from '../state/disks.js'
 import { isStopped, isTemplate, nameOf, sortedMachines } from '../state/machines.js'
 import { mayRunHere } from '../state/replication.js'
-import { machineCondition } from '../words/conditions.js'
+import { machineCondition, unknown } from '../words/conditions.js'
+import { ageText } from '../words/delays.js'
 import { bytes, grouped, outOf, percent, some } from '../words/numbers.js'
 import { moment } from '../words/times.js'
 
@@ -31,18 +34,25 @@ const Rows = ({ rows, none }) => rows.length === 0 ? h('p.quiet', none) : togeth
 const StorageUse = ({ cluster }) => h('section',
   h('h2.subhead', 'Storage use', h('a', { href: pageOf('storage') }, 'All volumes')),
   h(Rows, {
-    none: 'The cluster has no volume.',
-    rows: volumesOf(cluster).sort((a, b) => b.usedPart - a.usedPart).map(({ id, label, disk, usedPart }) => h('li', { key: id },
-      h('a', { href: pageOf('storage', label) }, label),
-      disk.freeByteCount === undefined ? h('span.quiet', 'Unknown') : together(
-        h('span', `${outOf(bytes(disk.byteCount - disk.freeByteCount), bytes(disk.byteCount))} (${percent(usedPart)})`),
-        h(Bar, { part: usedPart, isWide: true })))),
+    none: isLoaded(cluster, 'disks') ? 'The cluster has no volume.' : 'Loading…',
+    rows: volumesOf(cluster).sort((a, b) => b.usedPart - a.usedPart).map(volume => h('li', { key: volume.id },
+      h('a', { href: pageOf('storage', volume.label) }, volume.label), h(VolumeUse, { volume, age: volume.disk.ageSeconds ?? delayOf(cluster, 'disks') }))),
   }))
+
+/** @param {{ volume: import('../state/disks.js').Volume, age?: number }} props age: of old values, in seconds */
+function VolumeUse({ volume: { usedPart, disk: { byteCount, freeByteCount, provisionedByteCount = 0 } }, age }) {
+  if (age !== undefined) return h(ConditionText, { is: unknown(`Unknown for ${ageText(age)}`) })
+  return freeByteCount === undefined ? h('span.quiet', 'Unknown') : together(
+    h('span', `${outOf(bytes(byteCount - freeByteCount), bytes(byteCount))} (${percent(usedPart)})`),
+    h(Bar, { part: usedPart, isWide: true }),
+    provisionedByteCount > byteCount && h('small.quiet', `Overcommitted: ${bytes(provisionedByteCount)} provisioned`))
+}
 
 /** @param {{ cluster: Cluster }} props */
 function BackupState({ cluster }) {
   const { answer: plans, problem } = /** @type {Answer<BackupPlanStatus[]>} */ (useAnswer(route('cluster', 'backups'), useNow(backupRefresh)))
-  const uncovered = plans?.length ? withoutPlan(sortedMachines(cluster).map(nameOf), plans) : []
+  const wanted = sortedMachines(cluster).filter(vm => vm.machine.definition.needsBackup !== false)
+  const uncovered = plans?.length ? withoutPlan(wanted.map(nameOf), plans).map(vmLabel) : []
   const hasFailed = (/** @type {BackupPlanStatus} */ plan) => Number(planSummary(plan).tone === 'bad')
   return h('section',
     h('h2.subhead', 'Backup state', h('a', { href: pageOf('backups') }, 'All plans')),
@@ -58,13 +68,14 @@ function BackupState({ cluster }) {
 /** @param {{ cluster: Cluster }} props */
 function StoppedVMs({ cluster }) {
   const vms = sortedMachines(cluster).filter(machine => !isTemplate(machine))
+  const isKnown = isLoaded(cluster, 'machines')
   const stopped = vms.filter(machine => isStopped(machine) && mayRunHere(machine))
   return h('section',
     h('h2.subhead', 'Stopped VMs',
-      h('a', { href: `${pageOf('machines')}?state=stopped` }, `${grouped(stopped.length)} of ${grouped(vms.length)}`)),
+      isKnown && h('a', { href: `${pageOf('machines')}?state=stopped` }, `${grouped(stopped.length)} of ${grouped(vms.length)}`)),
     h(Rows, {
-      none: 'No VM is stopped.',
+      none: isKnown ? 'No VM is stopped.' : 'Loading…',
       rows: stopped.map(machine => h('li', { key: nameOf(machine) },
-        h('a', { href: pageOf('machines', nameOf(machine)) }, nameOf(machine)), h(ConditionText, { is: machineCondition(machine) }))),
+        h(VMLink, { name: nameOf(machine) }), h(ConditionText, { is: machineCondition(machine) }))),
     }))
 }

@@ -20,16 +20,16 @@ export function reportCondition(report) {
 }
 
 /**
- * The line of the top bar: the number of banners on the overview and the worst of them, or the summary if there are none.
+ * The line of the top bar: the server's summary, which the CLI also prints, and the worst problem.
  * @param {ProtectionReport | undefined} report
  * @param {import('../state/complaints.js').Complaint[]} banners the worst first
+ * @param {boolean} [isDelayed] whether the report is out of date
  * @returns {Condition}
  */
-export function verdictOf(report, banners) {
-  if (!report || banners.length === 0) return reportCondition(report)
-  const [{ tone, what }] = banners
-  const firstSentence = what.replace(/(?<=\.) [^]*/, '')
-  return { sign: tone, tone, word: banners.length === 1 ? `1 problem: ${firstSentence}` : `${banners.length} problems. Most severe: ${firstSentence}` }
+export function verdictOf(report, banners, isDelayed = false) {
+  const condition = reportCondition(report)
+  if (report && isDelayed) return unknown(`The cluster status is out of date. Last report: ${report.summary}`)
+  return report && banners.length > 0 ? { ...condition, word: `${report.summary} ${banners[0].what.replace(/(?<=\.) [^]*/, '')}` } : condition
 }
 
 const impacts = {
