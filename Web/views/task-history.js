@@ -2,6 +2,7 @@ import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
+import { exportButton } from '../parts/table.js'
 import { taskHeads, TaskRow, userOf } from '../parts/task-row.js'
 import { pageOf, useFilter } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -11,6 +12,12 @@ import { finishedTasksKey, tasksOf } from '../state/tasks.js'
 
 const pageSize = 100
 const results = { '': 'All', running: 'In progress', failed: 'Failed' }
+
+/** @param {ClusterTask} task */
+const taskRecord = task => ({
+  ID: task.id, Task: task.title, Object: task.subject, Result: task.outcome ?? 'running', Error: task.problem,
+  User: task.requestedBy === undefined ? undefined : userOf(task), Node: task.node, Started: task.startedAt, Ended: task.endedAt,
+})
 
 /** The running and stored tasks of all nodes. */
 export function TaskHistory() {
@@ -34,7 +41,8 @@ export function TaskHistory() {
         type: 'search', placeholder: 'Task, user, node or error', 'aria-label': 'Filter', value: text, onChange: event => setText(event.target.value),
       }),
       h('span.choice', { role: 'group', 'aria-label': 'Result' }, Object.entries(results).map(([value, label]) =>
-        h('button', { key: value, 'aria-pressed': value === result, onClick: () => setResult(value) }, label)))),
+        h('button', { key: value, 'aria-pressed': value === result, onClick: () => setResult(value) }, label))),
+      exportButton({ name: 'tasks', rows: tasks, record: taskRecord })),
     problem && h('p.bad', { role: 'alert' }, linked(problem)),
     tasks.length > 0 ? h('table.task-table', taskHeads, h('tbody', tasks.slice(0, limit).map(task => h(TaskRow, { key: task.id, task }))))
       : !problem && h('p.quiet', answer ? 'No tasks found.' : 'Loading…'),
