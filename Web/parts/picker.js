@@ -1,5 +1,5 @@
 // Searchable selection from long lists, following the combobox pattern of WAI-ARIA.
-import { labelOf, matchingChoices } from '../state/choices.js'
+import { isNamed, labelOf, matchingChoices } from '../state/choices.js'
 import { grouped } from '../words/numbers.js'
 import { reportEdit } from './edited.js'
 import { h, together, useEffect, useId, useLayoutEffect, useRef, useState } from './element.js'
@@ -17,7 +17,7 @@ import { Sign } from './sign.js'
  */
 
 const optionsShown = 100
-const selectedShown = 30
+const selectedShown = 12
 
 /**
  * A row of a `.fields` list that selects any number of choices. `values` keeps the order of selection.
@@ -95,6 +95,12 @@ function Combobox({ id, label, choices, hint, placeholder = 'Search or select', 
     setOpen(false)
     setSearch(undefined)
   }
+  // A user who types a complete name and moves on means to select it.
+  const leave = () => {
+    const named = search && matches.find(choice => isNamed(choice, search))
+    if (named && !selected.has(named.value)) pick(named.value)
+    close()
+  }
   /** @param {number} index */
   const choose = index => {
     if (index < 0) pickAll?.(matches.map(({ value }) => value))
@@ -130,7 +136,7 @@ function Combobox({ id, label, choices, hint, placeholder = 'Search or select', 
       placeholder: pickAll && selected.size > 0 ? `${grouped(selected.size)} selected` : placeholder,
       'aria-autocomplete': 'list', 'aria-expanded': shown.length > 0, 'aria-controls': shown.length > 0 ? `${id}list` : undefined,
       'aria-activedescendant': shown.length > 0 ? `${id}${active}` : undefined, 'aria-describedby': hint && `${id}hint`,
-      onFocus: () => input.current?.select(), onClick: () => { if (!isOpen) open() }, onBlur: close, onKeyDown: press,
+      onFocus: () => input.current?.select(), onClick: () => { if (!isOpen) open() }, onBlur: leave, onKeyDown: press,
       onChange: event => {
         setSearch(event.target.value)
         setActiveValue(undefined)

@@ -3,7 +3,7 @@ import { isOperatorName } from '../words/names.js'
 
 /** The form of a new backup plan. The defaults are those of `apus backup add`. */
 export const newPlanForm = {
-  name: '', repository: '', user: '', password: '', key: '', machines: '', tag: '', time: '01:30', timeZone: '', interval: '',
+  name: '', repository: '', user: '', password: '', key: '', machines: /** @type {string[]} */ ([]), tag: '', time: '01:30', timeZone: '', interval: '',
   keep: { hours: '0', days: '7', weeks: '4', months: '12', years: '0' },
   region: '', bucketLookup: 'auto', proxy: '', proxyUser: '', proxyPassword: '',
   isAppendOnly: false, isVerified: true, adopts: false, replacesRepository: false,
@@ -20,7 +20,7 @@ const maxRetentionCount = 1000
 export function planFormOf(plan) {
   const { name, repository, machines = [], tag = '', timeZone, intervalMinutes, keep: { hours = 0, days, weeks, months, years } } = plan
   return {
-    ...newPlanForm, ...plan.s3, name, repository, machines: machines.join(', '), tag, timeZone,
+    ...newPlanForm, ...plan.s3, name, repository, machines, tag, timeZone,
     time: startTimeOf(plan), interval: String(intervalMinutes ?? ''),
     keep: { hours: String(hours), days: String(days), weeks: String(weeks), months: String(months), years: String(years) },
     isAppendOnly: plan.isAppendOnly === true, isVerified: plan.isVerified !== false,
@@ -74,20 +74,16 @@ export function minuteOf(time) {
   return match ? Number(match[1]) * 60 + Number(match[2]) : undefined
 }
 
-/** @param {PlanForm} form */
-const machinesOf = ({ machines }) => [...new Set(machines.split(/[\s,]+/).filter(Boolean))]
-
 const nameRule = 'Use lowercase letters, digits and hyphens.'
 
 /**
  * Validates the form. An empty name or repository has no message; `canSave` covers those.
  * @param {PlanForm} form
  * @param {string[]} otherPlans the names of the other plans, which saving under the same name would replace
- * @returns {Partial<Record<'name' | 'repository' | 'login' | 'proxy' | 'proxyLogin' | 'machines' | 'tag' | 'time' | 'keep', string>>}
+ * @returns {Partial<Record<'name' | 'repository' | 'login' | 'proxy' | 'proxyLogin' | 'tag' | 'time' | 'keep', string>>}
  */
 export function planProblems(form, otherPlans) {
   const [repository, tag] = [form.repository.trim(), form.tag.trim()]
-  const invalidMachine = machinesOf(form).find(name => !isOperatorName(name))
   // An empty count is invalid: read as 0, it would delete backups.
   const counts = Object.values(form.keep).map(count => /^\d+$/.test(count) ? Number(count) : NaN)
   const isRetentionValid = counts.every(count => count <= maxRetentionCount) && counts.some(count => count > 0)
@@ -99,7 +95,6 @@ export function planProblems(form, otherPlans) {
     ...takesLogin(form) && !form.user.trim() !== !form.password && { login: 'Fill in both login fields, or leave both empty.' },
     ...usesProxy(form) && !/^https?:\/\/[^\s/@]+\/?$/.test(form.proxy.trim()) && { proxy: 'Enter http://HOST:PORT, without credentials.' },
     ...usesProxy(form) && !form.proxyUser.trim() !== !form.proxyPassword && { proxyLogin: 'Fill in both proxy login fields, or leave both empty.' },
-    ...invalidMachine && { machines: `"${invalidMachine}" is not a valid VM name.` },
     ...tag && !isOperatorName(tag) && { tag: `Enter one tag. ${nameRule}` },
     ...minuteOf(form.time) === undefined && { time: 'Enter a time from 00:00 to 23:59.' },
     ...!isRetentionValid && { keep: `Enter a number from 0 to ${maxRetentionCount} in each retention field. At least one must be above 0.` },
@@ -117,8 +112,7 @@ export const canSave = (form, otherPlans) =>
  * @returns {SetBackupPlanRequest}
  */
 export function planRequestOf(form, original) {
-  const { keep } = form
-  const machines = machinesOf(form)
+  const { keep, machines } = form
   return {
     plan: {
       ...original, name: form.name, repository: form.repository.trim(), s3: changedS3Settings(form, original),

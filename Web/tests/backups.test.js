@@ -25,7 +25,7 @@ test('Editing the start time keeps all other fields and sends no credentials', (
 })
 
 test('Cleared fields are removed from the plan', () => {
-  const cleared = { ...planFormOf(plan), machines: ' ', tag: '', interval: '', isAppendOnly: false, isVerified: true }
+  const cleared = { ...planFormOf(plan), machines: [], tag: '', interval: '', isAppendOnly: false, isVerified: true }
   assert.deepEqual(Object.keys(sent(cleared, plan).plan).sort(), ['keep', 'minute', 'name', 'repository', 'timeZone'])
 })
 
@@ -60,7 +60,7 @@ test('An invalid field has a message and prevents saving', () => {
   const cases = [
     ['name', { name: 'Nightly' }], ['name', { name: 'shop' }], ['repository', { repository: 'nas/apus' }],
     ['login', { repository: plan.repository, user: 'apus' }], ['login', { repository: plan.repository, password: 'secret' }],
-    ['machines', { machines: 'web1, web_2' }], ['tag', { tag: 'a b' }], ['time', { time: '24:00' }], ['time', { time: '1:5' }],
+    ['tag', { tag: 'a b' }], ['time', { time: '24:00' }], ['time', { time: '1:5' }],
     ['keep', keep({ days: '' })], ['keep', keep({ days: '-1' })], ['keep', keep({ days: '1.5' })], ['keep', keep({ years: '1001' })],
     ['keep', keep({ days: '0', weeks: '0', months: '0' })],
   ]

@@ -1,6 +1,10 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, ChoiceField, TextField } from '../parts/fields.js'
+import { MultiPicker } from '../parts/picker.js'
+import { TagField } from '../parts/tag-field.js'
 import { isOnServer, prunes, takesLogin, usesProxy, usesS3 } from '../state/backup-plan.js'
+import { vmChoicesIn } from '../state/choices.js'
+import { useCluster } from '../state/store.js'
 import { intervalText, retentionPeriods } from '../words/backups.js'
 import { ShareField } from './share-field.js'
 
@@ -26,19 +30,19 @@ export const PlanFields = props => together(
 
 /** @param {Props} props */
 function RepositoryFields({ form, set, problems, isNew }) {
+  const cluster = useCluster()
   return h('div.fields',
     isNew && h(TextField, {
       label: 'Name', hint: problems.name, value: form.name, set: name => set({ name }),
       attributes: { autoFocus: true, placeholder: 'nightly', 'aria-invalid': 'name' in problems },
     }),
     h(AccessFields, { form, set, problems }),
-    h(TextField, {
-      label: 'VMs', hint: problems.machines ?? 'Separate names with commas. Leave empty for all VMs, including future ones.',
-      value: form.machines, set: machines => set({ machines }), attributes: { 'aria-invalid': 'machines' in problems },
+    h(MultiPicker, {
+      label: 'VMs', hint: 'Select none to back up all VMs, including future ones.', placeholder: 'All VMs', empty: 'The cluster has no VMs.',
+      choices: vmChoicesIn(cluster), values: form.machines, set: machines => set({ machines }),
     }),
-    h(TextField, {
-      label: 'Tag', hint: problems.tag ?? 'Optional. Limits the plan to VMs with this tag.',
-      value: form.tag, set: tag => set({ tag }), attributes: { 'aria-invalid': 'tag' in problems },
+    h(TagField, {
+      hint: problems.tag ?? 'Optional. Limits the plan to VMs with this tag.', value: form.tag, set: tag => set({ tag }), isInvalid: 'tag' in problems,
     }))
 }
 

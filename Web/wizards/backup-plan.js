@@ -3,6 +3,8 @@ import { CheckField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
 import { WarningList } from '../parts/lists.js'
 import { linked } from '../parts/message.js'
+import { table } from '../parts/table.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { go, pageOf } from '../state/address.js'
 import { canSave, newPlanForm, planFormOf, planProblems, planRequestOf } from '../state/backup-plan.js'
 import { call, reasonOf, route, useAnswer } from '../state/calls.js'
@@ -103,6 +105,7 @@ const Effects = ({ review: { preview: { deleted, foreignCount }, warnings, isCon
   deleted.length > 0 && together(
     h('p', `With these settings, the next runs permanently delete ${counted(deleted.length, 'backup')}.`),
     h(CheckField, { label: 'Delete the backups listed below', isOn: isConfirmed, set: confirm }),
-    h('table', heads({ VM: '', Created: '', ID: '' }),
+    table({ name: 'backups to delete', rows: deleted, record: ({ machine, date, id }) => ({ VM: machine, Created: date, ID: id }) },
+      heads({ VM: '', Created: '', ID: '' }),
       h('tbody', deleted.map(backup => h('tr', { key: backup.id },
-        h('th', { scope: 'row' }, backup.machine), h('td', backupTime(backup)), h('td', h('code', shortID(backup)))))))))
+        h('th', { scope: 'row' }, vmLabel(backup.machine)), h('td', backupTime(backup)), h('td', h('code', shortID(backup)))))))))

@@ -1,8 +1,10 @@
 import { h, together, useState } from '../parts/element.js'
 import { ChoiceField, TextField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { go, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
+import { isLoaded } from '../state/cluster.js'
 import { order } from '../state/orders.js'
 import { hasOneNode } from '../state/setup.js'
 import { current, useCluster } from '../state/store.js'
@@ -26,7 +28,7 @@ function PolicyForm({ name, reload }) {
   const machine = cluster.machines.get(name)
   // The stream of changes can lag, so the form reads the current policy and its revision.
   const { answer, problem } = /** @type {Answer<VMStatus>} */ (useAnswer(machine && route('machines', name)))
-  if (!machine || !answer && !problem) return h(Missing, { what: 'VM', name, isLoading: !cluster.status || Boolean(machine) })
+  if (!machine || !answer && !problem) return h(Missing, { what: 'VM', name, isLoading: !isLoaded(cluster, 'machines') || Boolean(machine) })
   return h(PolicyWizard, { name, machine: answer ?? machine, reload })
 }
 
@@ -41,7 +43,7 @@ function PolicyWizard({ name, machine, reload }) {
     setProblem('')
     if (await order(title, 'POST', route('machines', name, 'policy'), policy, { revision, refused: setProblem })) go(pageOf('machines', name))
   }
-  return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{
+  return h(Wizard, { title: vmLabel(name), cancel: pageOf('machines', name), steps: [{
     title: 'High availability', word: 'Save', next: save,
     show: () => together(
       h('div.fields', h(Failover, { policy, set }), h(Company, { policy, set })),

@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, ChoiceField, TextField, optionsOf } from '../parts/fields.js'
+import { Picker } from '../parts/picker.js'
 import { go, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { sortedMachines } from '../state/machines.js'
@@ -37,9 +38,9 @@ function ReplicateForm({ scope: initial = '', reload }) {
       ? h('p.quiet', sites.problem ?? replicas.problem ?? rules.problem ?? 'Loading…') : together(
         h('p', 'The first copy runs in the background. After it, only changed blocks are sent.'),
         h('div.fields',
-          h(ChoiceField, {
+          h(Picker, {
             label: 'VM or tag', hint: 'A tag also covers VMs that get it later.', value: scope, set: setScope,
-            options: [['', 'Select a VM or a tag'], ...scopeOptions(machines, rules.answer.map(({ tag }) => tag))],
+            choices: scopeOptions(machines, rules.answer.map(({ tag }) => tag)).map(([value, label]) => ({ value, label })),
           }),
           h(ChoiceField, { label: 'Site', value: site, set: setSite, options: optionsOf(sites.answer.map(({ name }) => name)) }),
           h(TextField, {

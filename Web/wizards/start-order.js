@@ -1,6 +1,9 @@
-import { h, together, useState } from '../parts/element.js'
+import { h, together } from '../parts/element.js'
 import { ChoiceField, TextField } from '../parts/fields.js'
-import { nameOf, sortedMachines } from '../state/machines.js'
+import { MultiPicker } from '../parts/picker.js'
+import { vmLabel } from '../parts/vm-name.js'
+import { vmChoicesIn } from '../state/choices.js'
+import { nameOf } from '../state/machines.js'
 import { useCluster } from '../state/store.js'
 import { parseReadiness, readinessKinds, readinessWarning } from '../words/policy.js'
 
@@ -12,27 +15,18 @@ const initialReadiness = { agent: 'agent', port: 'port:22', delay: '60s' }
  * @param {import('./policy.js').Props & { name: string }} props
  */
 export function StartOrder({ name, policy: { startAfter = [], readiness, readinessTimeoutSeconds }, set }) {
-  // The selected VM is already a dependency. Another selection replaces it, because each arrow key changes the selection.
-  const [selected, select] = useState('')
-  const added = startAfter.filter(other => other !== selected)
-  const others = sortedMachines(useCluster()).map(nameOf).filter(other => other !== name && !added.includes(other))
-  const setDependencies = (/** @type {string[]} */ names) => set({ startAfter: names.length ? names : undefined })
+  const others = vmChoicesIn(useCluster(), vm => nameOf(vm) !== name)
   const { kind, value } = parseReadiness(readiness)
   const warning = readinessWarning(readiness)
   return together(
     h('h3', 'Start order'),
     h('div.fields',
-      h(ChoiceField, {
-        label: 'Start after', value: selected,
-        set: other => { select(other); setDependencies(other ? [...added, other] : added) },
-        hint: `After a failover or a cold start, ${name} waits until these VMs are ready.`,
-        options: [['', 'Add a VM…'], ...others.map(other => /** @type {[string, string]} */ ([other, other]))],
+      h(MultiPicker, {
+        label: 'Start after', choices: others, values: startAfter, set: names => set({ startAfter: names.length ? names : undefined }),
+        hint: `After a failover or a cold start, ${vmLabel(name)} waits until these VMs are ready.`, empty: 'The cluster has no other VMs.',
       }),
-      startAfter.length > 0 && h('p.hint.row', added.map(other => h('button.button.is-slim', {
-        key: other, 'aria-label': `Remove ${other}`, onClick: () => setDependencies(startAfter.filter(kept => kept !== other)),
-      }, `${other} ×`)), selected && h('button.button.is-slim', { onClick: () => select('') }, 'Add another VM')),
       h(ChoiceField, {
-        label: 'Ready when', hint: `VMs that start after ${name} wait for this condition.`, value: kind,
+        label: 'Ready when', hint: `VMs that start after ${vmLabel(name)} wait for this condition.`, value: kind,
         options: Object.entries(readinessKinds), set: kind => set({ readiness: initialReadiness[kind] }),
       }),
       kind === 'port' && h(TextField, {
