@@ -1,31 +1,27 @@
 import { isOperatorName } from '../words/names.js'
+import { isNumberUpTo, ruleText, storedRule } from './firewall-rule.js'
 import { typedTags } from './tags.js'
 
-/** @typedef {{ name: string, description: string, priority: string, tags: string, rules: string }} RuleSetForm */
-/** @typedef {{ inboundPolicy: string, outboundPolicy: string, ruleSets: string, rules: string }} AdapterFirewallForm */
+/** @typedef {import('./firewall-rule.js').RuleRow} RuleRow */
+/** @typedef {{ name: string, description: string, priority: string, tags: string, rules: RuleRow[] }} RuleSetForm */
+/** @typedef {{ inboundPolicy: string, outboundPolicy: string, ruleSets: string[], rules: RuleRow[] }} AdapterFirewallForm */
 /** @typedef {{ adapter: string, direction: string, ipProtocol: string, source: string, destination: string, port: string, sourcePort: string, icmpType: string }} PacketForm */
-
-/** @param {string} text one rule per line */
-const typedRules = text => text.split('\n').map(line => line.trim()).filter(Boolean)
-
-/** @param {string} text @param {number} maximum */
-const isNumberUpTo = (text, maximum) => /^\d+$/.test(text.trim()) && Number(text) <= maximum
 
 /** @param {Partial<FirewallRuleSet>} ruleSet @returns {RuleSetForm} */
 export const ruleSetFormOf = ({ name = '', description = '', priority = 100, tags = [], rules = [] }) =>
-  ({ name, description, priority: String(priority), tags: tags.join(', '), rules: rules.join('\n') })
+  ({ name, description, priority: String(priority), tags: tags.join(', '), rules: rules.map(storedRule) })
 
 /** @param {RuleSetForm} form @returns {FirewallRuleSet} */
 export const ruleSetOf = ({ name, description, priority, tags, rules }) => ({
   name: name.trim().toLowerCase(), description: description.trim() || undefined, priority: Number(priority), tags: typedTags(tags),
-  rules: typedRules(rules),
+  rules: rules.map(ruleText),
 })
 
 /**
- * The invalid fields. The node checks the rules.
+ * The invalid fields, apart from the rules.
  * @param {RuleSetForm} form
  * @param {string[]} otherNames
- * @returns {Partial<RuleSetForm>}
+ * @returns {Partial<Record<keyof RuleSetForm, string>>}
  */
 export function ruleSetProblems(form, otherNames) {
   const { name, tags = [] } = ruleSetOf(form)
@@ -39,7 +35,7 @@ export function ruleSetProblems(form, otherNames) {
 
 /** @param {VMInterface} adapter @returns {AdapterFirewallForm} */
 export const adapterFirewallFormOf = ({ inboundPolicy, outboundPolicy, ruleSets = [], rules = [] }) =>
-  ({ inboundPolicy: inboundPolicy ?? '', outboundPolicy: outboundPolicy ?? '', ruleSets: ruleSets.join(', '), rules: rules.join('\n') })
+  ({ inboundPolicy: inboundPolicy ?? '', outboundPolicy: outboundPolicy ?? '', ruleSets, rules: rules.map(storedRule) })
 
 /**
  * The adapter with the settings of a form. Empty fields are omitted, because any setting enables the firewall.
@@ -49,7 +45,7 @@ export const adapterFirewallFormOf = ({ inboundPolicy, outboundPolicy, ruleSets 
  */
 export function withFirewall(adapter, form) {
   const action = (/** @type {string} */ text) => text === 'accept' || text === 'drop' ? text : undefined
-  const [ruleSets, rules] = [typedTags(form.ruleSets), typedRules(form.rules)].map(list => list.length ? list : undefined)
+  const [ruleSets, rules] = [form.ruleSets, form.rules.map(ruleText)].map(list => list.length ? list : undefined)
   return { ...adapter, inboundPolicy: action(form.inboundPolicy), outboundPolicy: action(form.outboundPolicy), ruleSets, rules }
 }
 

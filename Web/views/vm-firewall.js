@@ -5,8 +5,10 @@ import { WarningList } from '../parts/lists.js'
 import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
+import { splitComment } from '../state/firewall-rule.js'
 import { isICMP, originOf, traceRequestOf } from '../state/firewall.js'
 import { refusal } from '../state/session.js'
 import { useStore } from '../state/store.js'
@@ -35,7 +37,7 @@ export function VMFirewall({ machine }) {
           firewall?.flows !== undefined && h('span.quiet', counted(firewall.flows, 'tracked connection')), edit),
         h(WarningList, { warnings: (status.droppedFrames ?? []).filter(drop => drop.adapter === adapter.name)
           .map(({ packets, explanation }) => `The adapter dropped ${counted(packets, 'frame')}. ${explanation}`) }),
-        firewall ? h(Counters, { firewall, showsBuiltIn, linksRuleSets: !session?.seesSomeMachines })
+        firewall ? h(Counters, { vm: name, firewall, showsBuiltIn, linksRuleSets: !session?.seesSomeMachines })
           : h('p.quiet', 'The adapter is not filtered. It accepts all traffic.'))
     }),
     status.adapters.length > 0 && together(
@@ -43,17 +45,24 @@ export function VMFirewall({ machine }) {
       h(Trace, { name, adapters: status.adapters.map(({ adapter }) => adapter) })))
 }
 
-/** @param {{ firewall: AdapterFirewallStatus, showsBuiltIn: boolean, linksRuleSets: boolean }} props */
-const Counters = ({ firewall: { counters, overflowDrops }, showsBuiltIn, linksRuleSets }) => together(
-  h(WarningList, { warnings: overflowDrops ? [`The connection table was full, which dropped ${counted(overflowDrops, 'packet')}.`] : [] }),
-  h('table.stacked',
-    heads({ Rule: '', Origin: '', Packets: 'number', Bytes: 'number' }),
-    h('tbody', counters.filter(({ entry }) => showsBuiltIn || entry.origin !== 'builtIn').map(({ entry, ...count }, index) => h('tr', { key: index },
-      h('th', { scope: 'row' }, h('code', entry.rule)),
-      h('td', { 'data-title': 'Origin' },
-        entry.ruleSet && linksRuleSets ? h('a', { href: pageOf('firewall', entry.ruleSet) }, originOf(entry)) : originOf(entry)),
-      h('td.number', { 'data-title': 'Packets' }, count.packets === undefined ? '-' : grouped(count.packets)),
-      h('td.number', { 'data-title': 'Bytes' }, count.bytes === undefined ? '-' : bytes(count.bytes)))))))
+/** @param {{ vm: string, firewall: AdapterFirewallStatus, showsBuiltIn: boolean, linksRuleSets: boolean }} props */
+function Counters({ vm, firewall: { adapter, counters, overflowDrops }, showsBuiltIn, linksRuleSets }) {
+  const rows = counters.filter(({ entry }) => showsBuiltIn || entry.origin !== 'builtIn').map(row => ({ ...row, ...splitComment(row.entry.rule) }))
+  return together(
+    h(WarningList, { warnings: overflowDrops ? [`The connection table was full, which dropped ${counted(overflowDrops, 'packet')}.`] : [] }),
+    table({
+      name: `firewall of ${vm} ${adapter}`, className: 'stacked rule-list', rows,
+      record: row => ({ Rule: row.rule, Comment: row.comment, Origin: originOf(row.entry), Packets: row.packets, Bytes: row.bytes }),
+    },
+      heads({ Rule: '', Comment: '', Origin: '', Packets: 'number', Bytes: 'number' }),
+      h('tbody', rows.map(({ entry, rule, comment, ...count }, index) => h('tr', { key: index },
+        h('th', { scope: 'row' }, h('code', rule)),
+        h('td', { 'data-title': 'Comment' }, comment && h('bdi', comment)),
+        h('td', { 'data-title': 'Origin' },
+          entry.ruleSet && linksRuleSets ? h('a', { href: pageOf('firewall', entry.ruleSet) }, originOf(entry)) : originOf(entry)),
+        h('td.number', { 'data-title': 'Packets' }, count.packets === undefined ? '-' : grouped(count.packets)),
+        h('td.number', { 'data-title': 'Bytes' }, count.bytes === undefined ? '-' : bytes(count.bytes)))))))
+}
 
 /** @param {{ name: string, adapters: string[] }} props */
 function Trace({ name, adapters }) {
