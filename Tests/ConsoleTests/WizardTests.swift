@@ -27,6 +27,11 @@ extension ConsoleTests {
                 try await browser.picture("validate, testing")
                 try await browser.click(.button, "Next", within: .seconds(90))
                 try await browser.see("tests run in")
+                for node in ["n1", "n2"] { try await browser.see("\(node) has no watchdog.") }
+                try await browser.see("Remedy: Load the driver of the hardware watchdog")
+                let findings: [String] = try await browser.value(
+                    "[...document.querySelectorAll('.findings li')].map(item => item.innerText)")
+                #expect(Set(findings).count == findings.count, "A finding is listed twice.")
                 try await browser.picture("validate, summary")
                 try await browser.click(.link, "View report")
                 try await browser.see("Lists the hardware and software of each node.")

@@ -1,12 +1,15 @@
 import { Page } from '../frame/page.js'
 import { h, together } from '../parts/element.js'
+import { Findings } from '../parts/findings.js'
 import { Heading } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
 import { saveJSON } from '../parts/save-file.js'
-import { ConditionSign, ConditionText } from '../parts/sign.js'
+import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
 import { TestBoard } from '../parts/tests.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
+import { needsAction, subjectOf } from '../state/findings.js'
 import { verdicts } from '../words/conditions.js'
 import { listed } from '../words/numbers.js'
 import { duration, moment } from '../words/times.js'
@@ -29,7 +32,8 @@ export function Report({ id }) {
     ]],
   }, !run ? h('p.quiet', linked(problem) ?? 'Loading…') : together(
     h(Heading, { title: kept?.sentence ?? 'Validation report', is: kept && verdicts[kept.verdict], note: about(run) }),
-    h(Complaints, { results: run.results }),
+    run.results.some(({ findings }) => findings.some(needsAction))
+      && h('section', h('h2.subhead', 'Recommended actions'), h(Findings, { results: run.results })),
     h('section', h('h2.subhead', 'All tests'), h(TestBoard, { tests: run.results })),
     categories.map(category => h(Category, { key: category.id, category, results: run.results }))))
 }
@@ -38,21 +42,6 @@ export function Report({ id }) {
 const about = ({ nodes, began, milliseconds, options: { requestedBy } }) => [
   listed(nodes.map(node => node.name)), moment(began), duration(milliseconds), requestedBy && `by ${requestedBy}`,
 ].filter(Boolean).join(', ')
-
-/** @param {ValidationFinding} finding */
-const isComplaint = ({ verdict }) => verdict === 'failure' || verdict === 'warning'
-
-/** @param {{ results: TestResult[] }} props */
-function Complaints({ results }) {
-  const found = results.flatMap(({ title, findings }) => findings.filter(isComplaint).map(finding => ({ title, finding })))
-    .sort((a, b) => Number(b.finding.verdict === 'failure') - Number(a.finding.verdict === 'failure'))
-  return found.length === 0 ? null : h('section',
-    h('h2.subhead', 'Recommended actions'),
-    h('ul.complaints', found.map(({ title, finding: { verdict, reason, cure } }, index) =>
-      h('li', { key: index, className: verdict === 'failure' && 'is-bad' },
-        h('span', h(ConditionSign, { is: verdicts[verdict] })),
-        h('p', h('b', `${title}.`), ' ', linked(reason), cure && h('br'), linked(cure))))))
-}
 
 /** @param {{ category: typeof categories[number], results: TestResult[] }} props */
 function Category({ category: { id, title, purpose }, results }) {
@@ -66,19 +55,13 @@ function Category({ category: { id, title, purpose }, results }) {
 const Result = ({ result: { verdict, title, proves, findings, tables } }) => h('details.result',
   h('summary', h(ConditionText, { is: verdicts[verdict] }), h('b', title), h('span.quiet', proves)),
   h('ul.plain', findings.map((finding, index) =>
-    h('li', { key: index }, h('b', subjectOf(finding)), linked(finding.reason), ' ', isComplaint(finding) && linked(finding.cure)))),
-  tables.map((table, index) => h(Facts, { key: index, table })))
+    h('li', { key: index }, subjectOf(finding) && h('b', `${subjectOf(finding)}: `), linked(finding.reason), ' ', needsAction(finding) && linked(finding.cure)))),
+  tables.map((facts, index) => h(Facts, { key: index, facts })))
 
-/** @param {ValidationFinding} finding */
-function subjectOf({ subject: { node, peer, disk, network, item } }) {
-  const names = [node && peer ? `${node} to ${peer}` : node, disk, network, item].filter(Boolean)
-  return names.length > 0 && `${names.join(', ')}: `
-}
-
-/** @param {{ table: FactTable }} props */
-const Facts = ({ table: { caption, node, columns, rows } }) => h('section',
+/** @param {{ facts: FactTable }} props */
+const Facts = ({ facts: { caption, node, columns, rows } }) => h('section',
   h('h3', caption, node && ` of ${node}`),
-  h('table',
+  table({ name: node ? `${caption} of ${node}` : caption, rows, record: row => Object.fromEntries(columns.map(({ title }, index) => [title, row[index]])) },
     h('thead', h('tr', columns.map(({ title, isNumber }, index) => h('th', { key: index, className: isNumber && 'number' }, title)))),
     h('tbody', rows.map((row, index) => h('tr', { key: index }, row.map((cell, column) =>
       h('td', { key: column, className: columns[column]?.isNumber && 'number' }, cell)))))))

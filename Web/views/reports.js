@@ -4,6 +4,7 @@ import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
 import { ConditionSign, ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { compareRuns } from '../state/report-difference.js'
@@ -28,7 +29,10 @@ export function Reports() {
     h(Heading, { title: 'Validation reports', note: 'Reports are stored on all nodes. Select two reports to compare them.' }),
     !reports && h('p.quiet', linked(problem) ?? 'Loading…'),
     reports?.length === 0 && h('p.quiet', 'No validation reports.'),
-    Boolean(reports?.length) && h('table.choose',
+    Boolean(reports?.length) && table({
+      name: 'validation reports', className: 'choose', rows: reports ?? [],
+      record: ({ id, began, verdict, sentence, nodes }) => ({ ID: id, Started: new Date(began), Verdict: verdict, Summary: sentence, Nodes: nodes }),
+    },
       heads({ '': '', Date: '', Result: '', Nodes: 'less' }),
       h('tbody', reports?.map(report => h(ReportRow, {
         key: report.id, report, isChosen: compared.has(report.id), isFull: chosen.length === 2,
@@ -56,7 +60,9 @@ function Difference({ from, to }) {
   const shown = verdict => h('td', h(ConditionText, { is: verdict ? verdicts[verdict] : stopped('Not tested') }))
   return h('section',
     h('h2.subhead', `Changes from ${moment(from.began)} to ${moment(to.began)}`),
-    changes.length === 0 ? h('p.quiet', `No changes in ${counted(now.results.length, 'test')}.`) : h('table',
+    changes.length === 0 ? h('p.quiet', `No changes in ${counted(now.results.length, 'test')}.`) : table({
+      name: 'validation changes', rows: changes, record: ({ title, before, after, reason }) => ({ Test: title, Before: before, After: after, Reason: reason }),
+    },
       heads({ Test: '', Before: '', After: '', Reason: '' }),
       h('tbody', changes.map(({ title, before, after, reason }) =>
         h('tr', { key: title }, h('th', { scope: 'row' }, h('b', title)), shown(before), shown(after), h('td', linked(reason)))))))

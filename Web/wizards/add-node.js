@@ -23,6 +23,8 @@ export function AddNode() {
   const [chosen, setWitness] = useState(/** @type {string | undefined} */ (undefined))
   const [refusal, setRefusal] = useState('')
   const validation = usePriorRun(prior)
+  // A validation applies only to the nodes that it has tested.
+  const selectNodes = (/** @type {string[]} */ tokens) => { setWords(tokens); setPrior({}) }
   const { value: change, problem } = useChange(work)
   const name = nodeOfToken(words[0] ?? '') ?? 'the node'
   const disks = [...cluster.disks.values()]
@@ -38,7 +40,7 @@ export function AddNode() {
     title: 'Add node', note: status && `Cluster ${status.cluster}`, cancel: pageOf('nodes'), steps: [
       { title: 'Select node', isReady: words.length === 1 && !obstacle, show: () => obstacle ? h(Obstacle, { cluster, obstacle }) : together(
         h('p', 'Add a standalone node that has Apus installed. It needs the same networks and shared disks as the other nodes.'),
-        h(ServerWords, { words, setWords, most: 1 })) },
+        h(ServerWords, { words, setWords: selectNodes, most: 1 })) },
       {
         title: 'Validation', isReady: isSettled(prior, validation.value),
         show: () => h(PriorValidation, { prior, setPrior, words, validation }),

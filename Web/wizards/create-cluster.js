@@ -23,6 +23,8 @@ export function CreateCluster({ node }) {
   const { answer: disks = [] } = /** @type {Answer<SharedDiskStatus[]>} */ (useAnswer(route('disks'), at))
   const witness = chosen ?? (words.length > 0 && proposedWitness(disks) || 'auto')
   const validation = usePriorRun(prior)
+  // A validation applies only to the nodes that it has tested.
+  const selectNodes = (/** @type {string[]} */ tokens) => { setWords(tokens); setPrior({}) }
   const formation = useFormation(work)
   const outcome = formation.value?.outcome
 
@@ -38,7 +40,7 @@ export function CreateCluster({ node }) {
       sharedStorageStep(node),
       { title: 'Select nodes', show: () => together(
         h('p', `${node} is the first node. Add the other nodes of the cluster. You can add more nodes at any time.`),
-        h(ServerWords, { words, setWords })) },
+        h(ServerWords, { words, setWords: selectNodes })) },
       {
         title: 'Validation', isReady: isSettled(prior, validation.value),
         show: () => h(PriorValidation, { prior, setPrior, words, validation }),
