@@ -5,6 +5,8 @@ import { Heading, heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
+import { VMLink, vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { refusal } from '../state/session.js'
@@ -35,7 +37,7 @@ export function Backups() {
     h(Heading, { title: 'Backups', note: 'Backup plans back up VMs on a schedule.' }),
     !plans && h('p.quiet', linked(problem) ?? 'Loading…'),
     plans?.length === 0 && h('p', 'The cluster has no backup plan.'),
-    Boolean(plans?.length) && h('table.choose',
+    Boolean(plans?.length) && table({ name: 'backup plans', className: 'choose', rows: plans ?? [], record: planRecord },
       heads({ '': '', Plan: '', Repository: 'less', Schedule: 'less', 'Last run': '', State: '' }),
       h('tbody', plans?.map(status => h('tr', { key: status.plan.name },
         h('td', h('input', {
@@ -52,10 +54,10 @@ export function Backups() {
     chosen && h(Repository, { status: chosen }),
     chosen && h('section',
       h('h2.subhead', `VMs in ${chosen.plan.name}`),
-      h('table.stacked',
+      table({ name: `VMs in ${chosen.plan.name}`, className: 'stacked', rows: chosen.machines, record: vmRecord },
         heads({ VM: '', 'Last backup': '', State: '', Verified: '', '': '' }),
         h('tbody', chosen.machines.map(machine => h('tr', { key: machine.name },
-          h('th', { scope: 'row' }, h('a', { href: pageOf('machines', machine.name) }, machine.name)),
+          h('th', { scope: 'row' }, h(VMLink, { name: machine.name })),
           h('td', { 'data-title': 'Last backup' }, machine.backedUpAt ? moment(machine.backedUpAt) : '-'),
           h('td', { 'data-title': 'State' },
             h(ConditionText, { is: machine.isLate ? bad('Overdue') : machine.backedUpAt ? good('Backed up') : waiting('Pending') }),
@@ -110,3 +112,14 @@ function conditionOf({ run, machines }) {
   if (late) return bad(`${counted(late, 'VM')} overdue`)
   return run ? good('Backed up') : waiting('Not due yet')
 }
+
+/** @param {BackupPlanStatus} status */
+const planRecord = status => ({
+  Plan: status.plan.name, VMs: status.machines.length, Repository: status.plan.repository, Schedule: scheduleOf(status.plan),
+  'Time zone': status.plan.timeZone, Retention: retentionOf(status.plan), 'Last run': status.run?.beganAt, 'Next run': status.nextAt,
+  State: conditionOf(status).word, Problem: status.run?.problem ?? status.repository?.findings,
+})
+
+/** @param {BackupPlanStatus['machines'][number]} vm */
+const vmRecord = ({ name, backedUpAt, isLate, problem, verifiedAt, verificationProblem }) =>
+  ({ VM: vmLabel(name), 'Last backup': backedUpAt, Overdue: isLate, Problem: problem, Verified: verifiedAt, 'Verification problem': verificationProblem })

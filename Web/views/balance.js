@@ -3,6 +3,8 @@ import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
+import { table } from '../parts/table.js'
+import { VMLink, vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { call, route, useAnswer } from '../state/calls.js'
 import { order } from '../state/orders.js'
@@ -32,10 +34,12 @@ export function Balance() {
         isOrdered ? 'Started' : `Start ${counted(moves?.length ?? 0, 'migration')}`)),
     !moves && h('p.quiet', linked(problem) ?? 'Comparing the nodes…'),
     moves?.length === 0 && h('p', 'The nodes are balanced.'),
-    Boolean(moves?.length) && h('table',
+    Boolean(moves?.length) && table({
+      name: 'recommended migrations', rows: moves ?? [], record: ({ machine, from, to, reason }) => ({ VM: vmLabel(machine), From: from, To: to, Reason: reason }),
+    },
       heads({ VM: '', From: '', To: '', Reason: '' }),
       h('tbody', moves?.map(move => h('tr', { key: move.machine },
-        h('th', { scope: 'row' }, h('a', { href: pageOf('machines', move.machine) }, move.machine)),
+        h('th', { scope: 'row' }, h(VMLink, { name: move.machine })),
         h('td', move.from),
         h('td', move.to),
         h('td', linked(move.reason)))))))

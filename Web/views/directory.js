@@ -4,6 +4,7 @@ import { Heading, heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ask } from '../parts/question.js'
+import { table } from '../parts/table.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { schemaTitles } from '../state/directory-form.js'
@@ -38,7 +39,9 @@ export function Directory() {
           ['User filter', settings.userFilter], ['Two-factor authentication', settings.requiresSecondFactor ? 'Required' : 'Optional'],
           ['Last check', `${report.lastCheck ? moment(report.lastCheck) : report.problems.length ? 'None has succeeded' : 'Pending'} on ${report.node}`],
         ] })),
-        h('section', h('h2.subhead', 'Groups'), h('table',
+        h('section', h('h2.subhead', 'Groups'), table({
+          name: 'directory groups', rows: settings.groups, record: ({ name, role, tags }) => ({ Group: name, Role: role, 'Limited to tags': tags }),
+        },
           heads({ Group: '', Role: '', Scope: '' }),
           h('tbody', settings.groups.map((group, index) => h('tr', { key: index },
             h('th', { scope: 'row' }, group.name), h('td', roles[group.role].title), h('td', reachOf(group) ?? 'Entire cluster')))))),

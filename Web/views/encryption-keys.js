@@ -1,6 +1,8 @@
 import { createKey, importKey, removeKey } from '../actions/encryption.js'
 import { h, useState } from '../parts/element.js'
 import { useNow } from '../parts/now.js'
+import { table } from '../parts/table.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { route, useAnswer } from '../state/calls.js'
 import { useStore } from '../state/store.js'
 import { counted, listed } from '../words/numbers.js'
@@ -21,13 +23,15 @@ export function ClusterKeys({ mayChange }) {
     h('h2.subhead', 'Encryption keys'),
     problem ? h('p.quiet', problem) : !status && h('p.quiet', 'Loading…'),
     status && keys.length === 0 && h('p.quiet', 'None. Create a key to encrypt the disks of VMs.'),
-    keys.length > 0 && h('table',
+    keys.length > 0 && table({
+      name: 'encryption keys', rows: keys, record: ({ id, isCurrent, addedAt, vms }) => ({ 'Key ID': id, Current: isCurrent, Added: new Date(addedAt), VMs: vms }),
+    },
       h('thead', h('tr', h('th', 'Key ID'), h('th', 'State'), h('th.less', 'Added'), h('th', 'Used by'), h('td'))),
       h('tbody', keys.map(({ id, isCurrent, addedAt, vms }) => h('tr', { key: id },
         h('th', { scope: 'row' }, id),
         h('td', isCurrent ? 'Current' : 'Previous'),
         h('td.less', moment(addedAt, now)),
-        h('td', vms.length > 0 && vms.length <= 5 ? listed(vms) : counted(vms.length, 'VM')),
+        h('td', vms.length > 0 && vms.length <= 5 ? listed(vms.map(vmLabel)) : counted(vms.length, 'VM')),
         h('td.number', mayChange && vms.length === 0
           && h('button.button.is-slim', { onClick: () => removeKey(id, changed), 'aria-label': `Remove key ${id}` }, 'Remove key…')))))),
     mayChange && h('p.row.after',

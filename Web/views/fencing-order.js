@@ -2,6 +2,7 @@ import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
+import { table } from '../parts/table.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { usesNFS } from '../state/disks.js'
@@ -32,7 +33,9 @@ export function FencingOrder() {
       title: 'Fencing order',
       note: 'A failed node must be fenced, so that it cannot write to disks, before its VMs restart elsewhere. Apus tries the methods in this order.',
     }),
-    !report ? h('p.quiet', linked(problem) ?? 'Loading…') : h('table.is-small',
+    !report ? h('p.quiet', linked(problem) ?? 'Loading…') : table({
+      name: 'fencing order', className: 'is-small', rows: report.order, record: level => ({ Method: level, Order: report.order.indexOf(level) + 1 }),
+    },
       heads({ Order: 'number', Method: '', '': '' }),
       h('tbody', report.order.map((level, index) => h('tr', { key: level },
         h('td.number', index + 1),
@@ -41,7 +44,10 @@ export function FencingOrder() {
     report && h('section',
       h('h2.subhead', 'Fence devices'),
       usesNFS(cluster) && h('p', 'NFS has no reservations. VMs on NFS fail over automatically only from a node with a fence device or a watchdog.'),
-      h('table.is-small',
+      table({
+        name: 'fence devices', className: 'is-small', rows: report.nodes,
+        record: ({ name, agent, watchdogSeconds }) => ({ Node: name, 'Fence agent': agent, 'Watchdog (s)': watchdogSeconds }),
+      },
         heads({ Node: '', 'Fence agent': '', Watchdog: '' }),
         h('tbody', report.nodes.map(({ name, agent, watchdogSeconds, isWatchdogPrecise }) => h('tr', { key: name },
           h('th', { scope: 'row' }, h('a', { href: pageOf('nodes', name, 'fencing') }, name)),

@@ -2,6 +2,7 @@ import { Bar } from '../parts/bar.js'
 import { h, together } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
 import { useNow } from '../parts/now.js'
+import { table } from '../parts/table.js'
 import { resourcesLabel } from '../words/machine-fields.js'
 import { bytes, outOf } from '../words/numbers.js'
 import { duration, moment } from '../words/times.js'
@@ -28,7 +29,11 @@ export function Guest({ guest }) {
       !guest?.reportedAt && h('p.quiet', 'The guest agent has not responded. Install qemu-guest-agent to see IP addresses and file systems.')),
     guest && guest.fileSystems.length > 0 && h('section',
       h('h2.subhead', 'File systems'),
-      h('table', heads({ 'Mount point': '', Type: 'less', Used: 'number' }),
+      table({
+        name: 'file systems', rows: guest.fileSystems,
+        record: ({ mountPoint, type, usedBytes, totalBytes }) => ({ 'Mount point': mountPoint, Type: type, 'Used (bytes)': usedBytes, 'Size (bytes)': totalBytes }),
+      },
+        heads({ 'Mount point': '', Type: 'less', Used: 'number' }),
         h('tbody', guest.fileSystems.map((fileSystem, index) => h('tr', { key: index },
           h('th.wrap', { scope: 'row' }, h('bdi', fileSystem.mountPoint)),
           h('td.less.wrap', h('bdi', fileSystem.type)),

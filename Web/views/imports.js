@@ -4,8 +4,9 @@ import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { WarningList } from '../parts/lists.js'
 import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
 import { TaskBar } from '../parts/task-row.js'
-import { pageOf } from '../state/address.js'
+import { VMLink } from '../parts/vm-name.js'
 import { useImports } from '../state/imports.js'
 import { toggled } from '../state/sets.js'
 import { useCluster, useStore } from '../state/store.js'
@@ -36,13 +37,13 @@ export function Imports() {
     h(Heading, { title: 'Imports', note: 'Imports continue when you close the console.' }),
     problem ? h(WarningList, { warnings: [`The list cannot be updated. ${problem}`] }) : !imports && h('p.quiet', 'Loading…'),
     imports?.length === 0 && h('p', 'There are no imports.'),
-    Boolean(imports?.length) && h('table.choose',
+    Boolean(imports?.length) && table({ name: 'imports', className: 'choose', rows: imports ?? [], record: importRecord },
       heads({ '': '', VM: '', Status: '', Source: 'less', Node: 'less', Started: 'less' }),
       h('tbody', imports?.map(status => h('tr', { key: keyOf(status) },
         h('td', h('input', {
           type: 'checkbox', 'aria-label': status.name, checked: keys.has(keyOf(status)), onChange: () => setKeys(toggled(keys, keyOf(status))),
         })),
-        h('th', { scope: 'row' }, cluster.machines.has(status.name) ? h('a', { href: pageOf('machines', status.name) }, status.name) : status.name),
+        h('th', { scope: 'row' }, cluster.machines.has(status.name) ? h(VMLink, { name: status.name }) : status.name),
         h(StatusCell, { status }),
         h('td.less', h('bdi', sourceLabel(status.source))),
         h('td.less', status.node),
@@ -59,3 +60,9 @@ function StatusCell({ status }) {
   return h('td', h(ConditionText, { is: importCondition(status) }), ' ', task && h(TaskBar, { task }),
     details.map((text, index) => text ? h('p.small.quiet', { key: index }, h('bdi', text)) : null))
 }
+
+/** @param {ImportStatus} status */
+const importRecord = ({ name, phase, problem, source, node, startedAt, syncedAt, endedAt, cutoverSeconds }) => ({
+  VM: name, Status: phase, Error: problem, Source: sourceLabel(source), Node: node, Started: startedAt, Synchronized: syncedAt, Ended: endedAt,
+  'Cutover time (s)': cutoverSeconds,
+})

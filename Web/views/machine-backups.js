@@ -3,6 +3,8 @@ import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { pageOf, withQuery } from '../state/address.js'
 import { isOfOtherMachine } from '../state/backups.js'
 import { route, useAnswer } from '../state/calls.js'
@@ -43,8 +45,9 @@ export function BackupList({ name }) {
   if (problem) return h('p', linked(problem), ' ', h('button.button.is-slim', { onClick: () => setRetries(retries + 1) }, 'Retry'))
   if (repositories.answer?.length === 0) return h('p.quiet', 'The cluster has no backup repository.')
   if (!backups) return h('p.quiet', 'Loading…')
-  if (backups.length === 0) return h('p.quiet', `There are no backups of ${name}.`)
-  return h('table', heads({ Created: '', Plan: 'less', ID: 'less', Notes: '', '': '' }),
+  if (backups.length === 0) return h('p.quiet', `There are no backups of ${vmLabel(name)}.`)
+  return table({ name: `backups of ${name}`, rows: backups, record: backupRecord },
+    heads({ Created: '', Plan: 'less', ID: 'less', Notes: '', '': '' }),
     h('tbody', backups.map(backup => h(BackupRow, { key: `${backup.repository} ${backup.id}`, name, backup, machine, mayRestore }))))
 }
 
@@ -65,3 +68,7 @@ function BackupRow({ name, backup, machine, mayRestore }) {
       backup.machine !== name && h('p.small.quiet', `Backed up as ${backup.machine}`)),
     h('td', mayRestore && h('div.row', link('restore', 'Restore VM'), link('restore-files', 'Restore files'), link('verify', 'Verify backup'))))
 }
+
+/** @param {KeptBackup} backup */
+const backupRecord = ({ machine, machineID, date, plan, repository, id, isDamaged }) =>
+  ({ VM: machine, UUID: machineID, Created: date, Plan: plan, Repository: repository, ID: id, Damaged: Boolean(isDamaged) })

@@ -6,6 +6,8 @@ import { Heading } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { route, useAnswer } from '../state/calls.js'
 import { useCluster, useStore } from '../state/store.js'
 import { bad, good, unknown, warning } from '../words/conditions.js'
@@ -31,14 +33,23 @@ export function Networks() {
     note: selected || !networks?.length ? undefined : 'Select a VM network to see its actions.',
   },
     h(Heading, { title: 'Networks', note }),
-    h('table.by-node.stacked',
+    table({
+      name: 'cluster network', className: 'by-node stacked', rows: nodes,
+      record: ({ name, address, facts }) => ({ Node: name, Address: address, Reachable: Boolean(facts) }),
+    },
       h('thead', h('tr', h('th', 'Network'), nodes.map(node => h('th', { key: node.name }, node.name)))),
       h('tbody', h('tr', h('th', { scope: 'row' }, h('b', 'Cluster')), nodes.map(node =>
         h('td', { key: node.name, 'data-title': node.name }, h(ConditionText, { is: node.facts ? good(node.address) : bad(node.address) })))))),
     h(MachineNetworks, { nodes: nodes.map(node => node.name), networks, problem, selected, select }),
     h('section',
       h('h2.subhead', 'Host bridges', h('span.quiet', 'A VM can migrate only to nodes that have its bridges.')),
-      bridges.length === 0 ? h('p.quiet', 'No node has a bridge.') : h('table.by-node.stacked',
+      bridges.length === 0 ? h('p.quiet', 'No node has a bridge.') : table({
+        name: 'host bridges', className: 'by-node stacked', rows: bridges,
+        record: bridge => ({
+          Bridge: bridge, 'Used by': usersOf(bridge, cluster),
+          ...Object.fromEntries(nodes.map(node => [`State on ${node.name}`, bridgeAt(node, bridge).word])),
+        }),
+      },
         h('thead', h('tr', h('th', 'Bridge'), h('th', 'Used by'), nodes.map(node => h('th', { key: node.name }, node.name)))),
         h('tbody', bridges.map(bridge => h('tr', { key: bridge },
           h('th', { scope: 'row' }, h('b', bridge)),
@@ -58,7 +69,7 @@ function MachineNetworks({ nodes, networks, problem, selected, select }) {
     h('h2.subhead', 'VM networks', h('span.quiet', 'A VM can migrate only to nodes that have its networks.')),
     !networks && h('p.quiet', linked(problem) ?? 'Loading…'),
     networks?.length === 0 && h('p', 'No VM networks are defined.'),
-    Boolean(networks?.length) && h('table.by-node.stacked',
+    Boolean(networks?.length) && table({ name: 'VM networks', className: 'by-node stacked', rows: networks ?? [], record: status => networkRecord(status, nodes) },
       h('thead', h('tr', h('th', 'Network'), h('th', 'VMs'), h('th', 'Traffic'), nodes.map(node => h('th', { key: node }, node)))),
       h('tbody', networks?.map(({ network, machines, nodes: reach }) => h('tr', { key: network.name },
         h('th', { scope: 'row' },
@@ -66,11 +77,18 @@ function MachineNetworks({ nodes, networks, problem, selected, select }) {
             h('input', { type: 'radio', name: 'network', checked: network === selected?.network, onChange: () => select(network.name) }),
             ' ', h('b', network.name)),
           h('br'), h('small.quiet', aboutNetwork(network))),
-        h('td', { 'data-title': 'VMs' }, machines.length ? some(machines) : '-'),
+        h('td', { 'data-title': 'VMs' }, machines.length ? some(machines.map(vmLabel)) : '-'),
         h('td', { 'data-title': 'Traffic' }, bandwidth(Object.values(reach).reduce((sum, one) => sum + (one.bytesPerSecond ?? 0), 0))),
         nodes.map(node => h('td', { key: node, 'data-title': node }, h(ConditionText, { is: networkAt(reach[node]) }),
           reach[node]?.problem && h('p.small.quiet', linked(reach[node].problem)))))))))
 }
+
+/** @param {NetworkStatus} status @param {string[]} nodes */
+const networkRecord = ({ network: { name, uplink, vlan, isIsolated, note }, machines, nodes: reach }, nodes) => ({
+  Network: name, Uplink: uplink, VLAN: vlan, Isolated: Boolean(isIsolated), Note: note, VMs: machines,
+  'Traffic (bytes/s)': Object.values(reach).reduce((sum, one) => sum + (one.bytesPerSecond ?? 0), 0),
+  ...Object.fromEntries(nodes.map(node => [`State on ${node}`, networkAt(reach[node]).word])),
+})
 
 /** @param {ClusterNetwork} network */
 function aboutNetwork({ uplink, vlan, isIsolated, note }) {

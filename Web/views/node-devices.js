@@ -2,6 +2,7 @@ import { h, together } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { interfaceKinds } from '../state/devices.js'
@@ -25,7 +26,12 @@ export function Devices({ name, facts, mayAddVolume }) {
 }
 
 /** @param {{ interfaces: NodeInterface[], facts: NodeFacts }} props */
-const Interfaces = ({ interfaces, facts: { unlinkedBridges = [], bridgeDelays = {} } }) => h('table',
+const Interfaces = ({ interfaces, facts: { unlinkedBridges = [], bridgeDelays = {} } }) => table({
+  name: 'network interfaces', rows: interfaces,
+  record: ({ name, kind, master, hasLink, megabitsPerSecond, addresses, mtu, mac }) => ({
+    Interface: name, Type: kind, 'Member of': master, Link: hasLink, 'Speed (Mbit/s)': megabitsPerSecond, Addresses: addresses, MTU: mtu, 'MAC address': mac,
+  }),
+},
   heads({ Interface: '', Type: 'less', Link: '', Addresses: '', MTU: 'number less', 'MAC address': 'less' }),
   h('tbody', [...interfaces].sort((a, b) => byName(a.name, b.name)).map(({ name, kind, master, hasLink, megabitsPerSecond, addresses, mtu, mac }) =>
     h('tr', { key: name },
@@ -40,7 +46,11 @@ const Interfaces = ({ interfaces, facts: { unlinkedBridges = [], bridgeDelays = 
       h('td.less.quiet', mac)))))
 
 /** @param {{ disks: NodeDisk[], mayAddVolume: boolean }} props */
-const Disks = ({ disks, mayAddVolume }) => disks.length === 0 ? h('p.quiet', 'None.') : h('table',
+const Disks = ({ disks, mayAddVolume }) => disks.length === 0 ? h('p.quiet', 'None.') : table({
+  name: 'host disks', rows: disks,
+  record: ({ path, byteCount, usage, model, transport, serial }) =>
+    ({ Disk: path, 'Size (bytes)': byteCount, Usage: usage, Model: model, Transport: transport, 'Serial number': serial }),
+},
   heads({ Disk: '', Size: 'number', Usage: '', Model: 'less', 'Serial number': 'less' }),
   h('tbody', disks.map(({ path, byteCount, usage, model, transport, serial }) => h('tr', { key: path },
     h('th', { scope: 'row' }, path),

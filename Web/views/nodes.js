@@ -6,6 +6,7 @@ import { h, together, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { ConditionText } from '../parts/sign.js'
 import { Spark } from '../parts/spark.js'
+import { table } from '../parts/table.js'
 import { pageOf } from '../state/address.js'
 import { isIsolated, isOn, machinesByOwner, memoryOf } from '../state/machines.js'
 import { faultsOfNode, impactOf } from '../state/protection.js'
@@ -30,19 +31,38 @@ export function Nodes() {
     shell: 'apus node list',
   },
     h(Heading, { title: 'Nodes', note: `${up.length} of ${nodes.length} online.` }),
-    h('table.tall.choose',
+    table({ name: 'nodes', className: 'tall choose', rows: nodes, record: node => nodeRecord(node, cluster) },
       heads({ '': '', Node: '', State: '', VMs: 'number', 'CPU (last hour)': 'less', Memory: 'less', 'Failure tolerance': '' }),
       h('tbody', nodes.map(node =>
         h(NodeRow, { key: node.name, node, cluster, isChosen: node === chosen, choose: () => setName(node.name) })))),
     h(Installed, { nodes: up }))
 }
 
+/** @param {string} node @param {Cluster} cluster */
+const activeVMs = (node, cluster) => (machinesByOwner(cluster).get(node) ?? []).filter(machine => isOn(machine) || isIsolated(machine))
+
+/** @param {NodeStatus} node @param {Cluster} cluster */
+function nodeRecord(node, cluster) {
+  const { name, address, facts } = node
+  const cpu = facts && cluster.load.get(name)?.cpu
+  return {
+    Node: name, Address: address, State: nodeCondition(node, cluster).word, VMs: activeVMs(name, cluster).length, 'CPU (%)': cpu && Math.round(cpu * 100),
+    'VM memory (MiB)': memoryOf(activeVMs(name, cluster)), 'Total memory (MiB)': facts?.memoryTotalMiB, 'Failure tolerance': impactOf(name, cluster)?.summary,
+  }
+}
+
+/** @param {NodeStatus} node */
+const versionRecord = ({ name, facts }) => ({
+  Node: name, Apus: facts?.apusVersion, QEMU: facts?.qemuVersion, Acceleration: facts && installed.Acceleration(facts),
+  'Memory (MiB)': facts?.memoryTotalMiB, 'Post-copy': facts?.acceptsPostCopy,
+})
+
 /** @param {{ node: NodeStatus, cluster: Cluster, isChosen: boolean, choose: () => void }} props */
 function NodeRow({ node, cluster, isChosen, choose }) {
   const { name, address, facts } = node
   const load = facts && cluster.load.get(name)
   const member = cluster.status?.nodes.find(member => member.name === name)
-  const machines = (machinesByOwner(cluster).get(name) ?? []).filter(machine => isOn(machine) || isIsolated(machine))
+  const machines = activeVMs(name, cluster)
   const parts = [member?.isCoordinator && cluster.nodes.size > 1 && 'coordinator', cluster.status?.witness?.holder === name && 'holds the witness']
   const details = (facts && faultsOfNode(name, cluster)[0]?.message) ?? parts.filter(Boolean).join(', ')
   return h('tr',
@@ -70,7 +90,7 @@ const installed = {
 /** @param {{ nodes: NodeStatus[] }} props those that answer */
 const Installed = ({ nodes }) => nodes.length === 0 ? null : h('section',
   h('h2.subhead', 'Versions and capabilities', h('span.quiet', 'Differences are highlighted.')),
-  h('table.versions',
+  table({ name: 'node versions', className: 'versions', rows: nodes, record: versionRecord },
     h('thead', h('tr', h('td'), nodes.map(node => h('th', { key: node.name }, node.name)))),
     h('tbody', Object.entries(installed).map(([title, valueOf]) => {
       const values = nodes.map(node => node.facts ? valueOf(node.facts) : '-')

@@ -5,6 +5,8 @@ import { Heading, heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { pageOf, replace } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { entryText, hostDevicesOf, identityText } from '../state/passthrough.js'
@@ -33,7 +35,7 @@ export function DeviceMappings({ name }) {
     h(Heading, { title: 'Device mappings', note: 'A mapping lists equivalent PCI or USB devices. A VM gets a free one on the node where it starts.' }),
     problem ? h('p.quiet', linked(problem)) : !all && h('p.quiet', 'Loading…'),
     all?.length === 0 && h('p', 'No device mappings are defined.'),
-    Boolean(all?.length) && h('table.stacked',
+    Boolean(all?.length) && table({ name: 'device mappings', className: 'stacked', rows: all ?? [], record: mappingRecord },
       heads({ Mapping: '', Type: '', 'Free devices': '', 'Power fencing': '', VMs: '' }),
       h('tbody', all?.map(({ mapping: { name, kind, description, needsPowerFencing }, entries, vms }) => h('tr', { key: name },
         h('th', { scope: 'row' },
@@ -44,20 +46,30 @@ export function DeviceMappings({ name }) {
         h('td', { 'data-title': 'Type' }, kind.toUpperCase()),
         h('td', { 'data-title': 'Free devices' }, `${entries.filter(({ vm, fault }) => !vm && !fault).length} of ${entries.length}`),
         h('td', { 'data-title': 'Power fencing' }, needsPowerFencing ? 'Required' : 'Not required'),
-        h('td', { 'data-title': 'VMs' }, vms.length ? some(vms) : '-'))))),
+        h('td', { 'data-title': 'VMs' }, vms.length ? some(vms.map(vmLabel)) : '-'))))),
     selected && h(Entries, { status: selected }))
 }
+
+/** @param {DeviceMappingStatus} status */
+const mappingRecord = ({ mapping: { name, kind, description, needsPowerFencing }, entries, vms }) => ({
+  Mapping: name, Description: description, Type: kind, Devices: entries.length, 'Free devices': entries.filter(({ vm, fault }) => !vm && !fault).length,
+  'Power fencing': Boolean(needsPowerFencing), VMs: vms,
+})
 
 /** @param {{ status: DeviceMappingStatus }} props */
 const Entries = ({ status: { mapping, entries } }) => h('section',
   h('h2.subhead', `Devices of ${mapping.name}`),
-  entries.length === 0 ? h('p.quiet', 'None.') : h('table.stacked',
+  entries.length === 0 ? h('p.quiet', 'None.') : table({
+    name: `devices of ${mapping.name}`, className: 'stacked', rows: entries,
+    record: ({ entry, vm, fault }) =>
+      ({ Node: entry.node, Device: entryText(entry), ID: entry.identity && identityText(entry.identity), 'Used by': vm, Problem: fault?.problem }),
+  },
     heads({ Device: '', ID: '', State: '' }),
     h('tbody', entries.map(({ entry, vm, fault, warnings }) => h('tr', { key: entryText(entry) },
       h('th', { scope: 'row' }, h('bdi', entryText(entry))),
       h('td', { 'data-title': 'ID' }, entry.identity ? identityText(entry.identity) : '-'),
       h('td', { 'data-title': 'State' },
-        h(ConditionText, { is: !fault ? good(vm ? `Used by ${vm}` : 'Free') : fault.severity === 'unknown' ? unknown('Unknown') : bad('Unusable') }),
+        h(ConditionText, { is: !fault ? good(vm ? `Used by ${vmLabel(vm)}` : 'Free') : fault.severity === 'unknown' ? unknown('Unknown') : bad('Unusable') }),
         [...fault ? [`${entry.node} ${fault.problem}. ${fault.remedy}`] : [], ...warnings]
           .map(text => h('p.small.wrap', { key: text }, linked(text)))))))))
 

@@ -4,6 +4,7 @@ import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { bad, good, warning } from '../words/conditions.js'
@@ -30,7 +31,10 @@ export function Receivers() {
     all?.length === 0 && h('div',
       h('p', 'No receivers are configured.'),
       h('p.after', h('a.button.is-primary', { href: pageOf('add-receiver') }, 'Add receiver…'))),
-    Boolean(all?.length) && h('table.choose',
+    Boolean(all?.length) && table({
+      name: 'receivers', className: 'choose', rows: all ?? [],
+      record: ({ receiver, problem }) => ({ Receiver: receiver.name, 'Lowest severity': receiver.leastSeverity, Destination: placeOf(receiver), Problem: problem }),
+    },
       heads({ '': '', Receiver: '', Severity: '', Destination: 'less', State: '' }),
       h('tbody', all?.map(({ receiver, problem }) => h('tr', { key: receiver.name },
         h('td', h('input', {
@@ -53,7 +57,7 @@ const placeOf = ({ channel }) => 'webhook' in channel ? channel.webhook.url : `E
  */
 const Test = ({ name, answers }) => h('section', { role: 'status' },
   h('h2.subhead', `Test results for ${name}`, h('span.quiet', 'Every node is tested because the leader sends notifications, and any node can become the leader.')),
-  h('table',
+  table({ name: `test of ${name}`, rows: answers, record: ({ node, answer, problem }) => ({ Node: node, Response: answer, Error: problem }) },
     heads({ 'Sent by': '', Result: '', Response: '' }),
     h('tbody', answers.map(({ node, answer, problem }) => h('tr', { key: node },
       h('th', { scope: 'row' }, node),

@@ -3,6 +3,8 @@ import { h, together } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { refusal } from '../state/session.js'
@@ -21,7 +23,9 @@ export function RehearsalList({ hasReplicas, again, reload }) {
   return h('section',
     h('h2.subhead', 'Rehearsals'),
     problem && h('p.refused', { role: 'alert' }, linked(problem)),
-    statuses && (!statuses.length ? h('p', 'No rehearsal is scheduled. A rehearsal tests regularly that the replicas boot.') : h('table',
+    statuses && (!statuses.length ? h('p', 'No rehearsal is scheduled. A rehearsal tests regularly that the replicas boot.') : table({
+      name: 'rehearsals', rows: statuses, record: rehearsalRecord,
+    },
       heads({ Rehearsal: '', Result: '', 'Recovery time': 'number', 'Next run': 'less', '': '' }),
       h('tbody', statuses.map(status => h(Row, { key: status.schedule.name, status, reload }))))),
     statuses?.map(({ schedule: { name }, result }) => result && result.vms.length > 0 && h(VMResults, { key: name, name, result })))
@@ -48,9 +52,20 @@ function Row({ status, reload }) {
 /** @param {{ name: string, result: RehearsalResult }} props */
 const VMResults = ({ name, result }) => h('details', { open: Boolean(result.problem) },
   h('summary', `Last result of ${name}`),
-  h('table',
+  table({
+    name: `result of ${name}`, rows: result.vms,
+    record: vm => ({
+      VM: vmLabel(vm.name), Result: rehearsedCondition(vm).word, Problem: vm.problem, 'Recovery time (s)': vm.recoverySeconds, 'Data loss (s)': vm.dataLossSeconds,
+    }),
+  },
     heads({ VM: '', Result: '', 'Recovery time': 'number', 'Data loss': 'number' }),
     h('tbody', result.vms.map(vm => h('tr', { key: vm.name },
-      h('th', { scope: 'row' }, vm.name),
+      h('th', { scope: 'row' }, vmLabel(vm.name)),
       h('td', h(ConditionText, { is: rehearsedCondition(vm) }), vm.problem && h('p.small.quiet', linked(vm.problem))),
       h('td.number', ageText(vm.recoverySeconds)), h('td.number', ageText(vm.dataLossSeconds)))))))
+
+/** @param {RehearsalStatus} status */
+const rehearsalRecord = ({ schedule, verdict, completedAt, result, nextAt }) => ({
+  Rehearsal: schedule.name, VMs: schedule.vms.names ?? selectionText(schedule.vms), Schedule: rehearsalScheduleText(schedule), Result: verdict,
+  Completed: completedAt, Problem: result?.problem, 'Recovery time (s)': result?.recoverySeconds, 'Next run': nextAt,
+})

@@ -5,6 +5,8 @@ import { Heading, heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
+import { VMLink, vmLabel } from '../parts/vm-name.js'
 import { pageOf, useFilter } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { refusal } from '../state/session.js'
@@ -33,7 +35,7 @@ export function Replication() {
   const mayEdit = !refusal(session, 'administrator')
   const hasOtherReplicas = chosen?.role !== 'replica' && !chosen?.uncommittedFailover && replicas?.some(({ role }) => role === 'replica')
   return h(Page, {
-    title: 'Replication', subject: chosen?.name ?? 'Replication', shell: 'apus replica list',
+    title: 'Replication', subject: chosen ? vmLabel(chosen.name) : 'Replication', shell: 'apus replica list',
     note: chosen || !replicas?.length ? undefined : 'Select a VM to see its recovery points and actions.',
     actions: [
       chosen ? replicaActions(chosen, session, reload) : [], hasOtherReplicas ? failoverActions(undefined, session) : [],
@@ -54,7 +56,7 @@ export function Replication() {
 /** @param {{ sites: SiteStatus[], mayEdit: boolean, reload: () => void }} props */
 const Sites = ({ sites, mayEdit, reload }) => h('section',
   h('h2.subhead', 'Paired sites'),
-  !sites.length ? h('p', 'No site is paired. Create a pairing token at one site, and enter it at the other.') : h('table',
+  !sites.length ? h('p', 'No site is paired. Create a pairing token at one site, and enter it at the other.') : table({ name: 'sites', rows: sites, record: siteRecord },
     heads({ Site: '', Link: '', 'Space used here': '', Networks: 'less', '': '' }),
     h('tbody', sites.map(({ name, addresses, grant, usedBytes, problem, lastContact }) => h('tr', { key: name },
       h('th', { scope: 'row' }, h('b', name), h('br'), h('small.quiet', addresses.join(', '))),
@@ -67,13 +69,13 @@ const Sites = ({ sites, mayEdit, reload }) => h('section',
         h('button.button.is-slim', { onClick: () => removeSite(name, reload) }, 'Revoke pairing…'))))))))
 
 /** @param {{ replicas: ReplicaStatus[], chosen?: ReplicaStatus, setName: (name: string) => void }} props */
-const Replicas = ({ replicas, chosen, setName }) => h('table.choose',
+const Replicas = ({ replicas, chosen, setName }) => table({ name: 'replicated VMs', className: 'choose', rows: replicas, record: replicaRecord },
   heads({ '': '', VM: '', Role: '', State: '', Lag: 'number', Settings: 'less' }),
   h('tbody', replicas.map(status => h('tr', { key: status.id },
     h('td', h('input', {
-      type: 'radio', name: 'replica', 'aria-label': status.name, checked: status === chosen, onChange: () => setName(status.name),
+      type: 'radio', name: 'replica', 'aria-label': vmLabel(status.name), checked: status === chosen, onChange: () => setName(status.name),
     })),
-    h('th', { scope: 'row' }, h('a', { href: pageOf('machines', status.name) }, status.name)),
+    h('th', { scope: 'row' }, h(VMLink, { name: status.name })),
     h('td', roleText(status),
       status.uncommittedFailover && h('p.small', h(ConditionText, { is: failoverCondition(status.uncommittedFailover) }))),
     h('td', h(ConditionText, { is: replicaCondition(status) }),
@@ -86,7 +88,7 @@ const Replicas = ({ replicas, chosen, setName }) => h('table.choose',
 /** @param {{ rules: ReplicationRuleStatus[], mayEdit: boolean, reload: () => void }} props */
 const Rules = ({ rules, mayEdit, reload }) => h('section',
   h('h2.subhead', 'Tag rules'),
-  h('table',
+  table({ name: 'replication rules', rows: rules, record: ({ tag, site, settings }) => ({ Tag: tag, Site: site, ...settingsRecord(settings) }) },
     heads({ Tag: '', Site: '', Settings: 'less', '': '' }),
     h('tbody', rules.map(({ tag, site, settings }) => h('tr', { key: tag },
       h('th', { scope: 'row' }, tag), h('td', site), h('td.less', settingsText(settings)),
@@ -111,8 +113,12 @@ function Points({ status: { name, role, health }, mayEdit, changes, reload }) {
   const again = [changes, role, health, useNow(pointRefreshInterval)].join()
   const { answer: points, problem } = /** @type {Answer<RecoveryPoint[]>} */ (useAnswer(route('machines', name, 'recovery-points'), again))
   return h('section',
-    h('h2.subhead', `Recovery points of ${name}`),
-    !points ? h('p.quiet', linked(problem) ?? 'Loading…') : !points.length ? h('p', 'The first copy is not complete yet.') : h('table',
+    h('h2.subhead', `Recovery points of ${vmLabel(name)}`),
+    !points ? h('p.quiet', linked(problem) ?? 'Loading…') : !points.length ? h('p', 'The first copy is not complete yet.') : table({
+      name: `recovery points of ${name}`, rows: points,
+      record: ({ capturedAt, id, isApplicationConsistent, isPinned }) =>
+        ({ Time: capturedAt, ID: id.toLowerCase(), 'Application-consistent': Boolean(isApplicationConsistent), Pinned: Boolean(isPinned) }),
+    },
       heads({ Time: '', ID: 'less', Consistency: '', Retention: '', '': '' }),
       h('tbody', points.map(point => h('tr', { key: point.id },
         h('th', { scope: 'row' }, `${day(point.capturedAt)}, ${clock(point.capturedAt)}`),
@@ -122,3 +128,17 @@ function Points({ status: { name, role, health }, mayEdit, changes, reload }) {
         h('td', point.isPinned && mayEdit
           && h('button.button.is-slim', { onClick: () => deletePoint(name, point, reload) }, 'Delete point…')))))))
 }
+
+/** @param {SiteStatus} site */
+const siteRecord = ({ name, addresses, lastContact, problem, usedBytes, grant }) => ({
+  Site: name, Addresses: addresses, 'Last contact': lastContact, Problem: problem, 'Used (bytes)': usedBytes, 'Quota (bytes)': grant.quotaBytes,
+  Networks: mappingText(grant.networks),
+})
+
+/** @param {ReplicationSettings} settings */
+const settingsRecord = ({ intervalSeconds, keepHours, bytesPerSecond }) =>
+  ({ 'Interval (s)': intervalSeconds, 'Retention (h)': keepHours, 'Bandwidth limit (bytes/s)': bytesPerSecond })
+
+/** @param {ReplicaStatus} status */
+const replicaRecord = ({ name, role, site, health, problem, lagSeconds, settings }) =>
+  ({ VM: vmLabel(name), Role: role, Site: site, State: health, Problem: problem, 'Lag (s)': lagSeconds, ...settingsRecord(settings) })

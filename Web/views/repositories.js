@@ -6,6 +6,8 @@ import { WarningList } from '../parts/lists.js'
 import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { refusal } from '../state/session.js'
@@ -36,7 +38,8 @@ export function Repositories() {
   },
     h(Heading, { title: 'Backup repositories', note: 'You can restore from these repositories. A backup plan adds its repository automatically.' }),
     !repositories ? h('p.quiet', linked(problem) ?? 'Loading…') : repositories.length === 0 ? h('p', 'The cluster has no backup repository.')
-      : h('table.choose', heads({ '': '', Location: '', Plans: '', 'Last check': '' }),
+      : table({ name: 'backup repositories', className: 'choose', rows: repositories, record: repositoryRecord },
+        heads({ '': '', Location: '', Plans: '', 'Last check': '' }),
         h('tbody', repositories.map(repository => h('tr', { key: repository.location },
           h('td', h('input', {
             type: 'radio', name: 'repository', 'aria-label': repository.location, checked: repository === selected,
@@ -48,8 +51,9 @@ export function Repositories() {
     h(WarningList, { warnings: selected?.warnings }),
     selected && selected.damaged.length > 0 && h('section',
       h('h2.subhead', 'Damaged backups'),
-      h('table', heads({ Created: '', VM: '', ID: '' }), h('tbody', selected.damaged.map(({ id, date, machine }) =>
-        h('tr', { key: id }, h('th', { scope: 'row' }, moment(date)), h('td', machine ?? '-'), h('td', h('code', id.slice(0, 8)))))))))
+      table({ name: 'damaged backups', rows: selected.damaged, record: ({ id, date, machine }) => ({ Created: date, VM: machine, ID: id }) },
+        heads({ Created: '', VM: '', ID: '' }), h('tbody', selected.damaged.map(({ id, date, machine }) =>
+          h('tr', { key: id }, h('th', { scope: 'row' }, moment(date)), h('td', machine ? vmLabel(machine) : '-'), h('td', h('code', id.slice(0, 8)))))))))
 }
 
 /** @param {{ repository?: RepositoryStatus }} props */
@@ -57,3 +61,7 @@ export const LastCheck = ({ repository }) => !repository?.checkedAt ? 'Never' : 
   h(ConditionText, { is: repository.findings ? bad('Failed') : good('Passed') }),
   ` (${moment(repository.checkedAt)}, ${repository.checkedPart ? 'part of the data' : 'all data'})`,
   repository.findings && h('p', h('bdi', repository.findings)))
+
+/** @param {RepositoryStatus} repository */
+const repositoryRecord = ({ location, plans, checkedAt, findings, damaged, warnings }) =>
+  ({ Location: location, Plans: plans, 'Last check': checkedAt, Findings: findings, 'Damaged backups': damaged.length, Warnings: warnings.join(' ') })

@@ -3,6 +3,7 @@ import { h, together, useState } from '../parts/element.js'
 import { linked } from '../parts/message.js'
 import { useNow } from '../parts/now.js'
 import { ConditionText } from '../parts/sign.js'
+import { exportButton } from '../parts/table.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { bad, good, moving, unknown } from '../words/conditions.js'
@@ -34,8 +35,15 @@ export function Shares({ mayChange }) {
         h('a.button.is-slim', { href: pageOf('shares', name, 'edit'), 'aria-label': `Edit share ${name}` }, 'Edit…'),
         h('button.button.is-slim', {
           onClick: () => removeShare(name, () => setChanges(changes => changes + 1)), 'aria-label': `Remove share ${name}`,
-        }, 'Remove…')))))
+        }, 'Remove…')))),
+    Boolean(shares?.length) && h('div.table-end', exportButton({ name: 'file shares', rows: shares ?? [], record: shareRecord })))
 }
+
+/** @param {ShareStatus} status */
+const shareRecord = ({ share: { name, use }, source, directory, usedBy, nodes }) => ({
+  Share: name, Source: source, Use: use, Directory: directory, 'Used by': usedBy,
+  ...Object.fromEntries(Object.keys(nodes).sort(byName).map(node => [`State on ${node}`, nodes[node].state])),
+})
 
 const conditions = { mounted: good('Mounted'), mounting: moving('Mounting'), failed: bad('Failed'), unknown: unknown('Unknown') }
 

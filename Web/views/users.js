@@ -3,6 +3,7 @@ import { Page } from '../frame/page.js'
 import { h, useState } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
+import { table } from '../parts/table.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { useStore } from '../state/store.js'
@@ -27,7 +28,7 @@ export function Users() {
     ]],
   },
     h(Heading, { title: 'Users', note: 'Users can sign in on any node.' }),
-    !users ? h('p.quiet', linked(problem) ?? 'Loading…') : h('table.choose',
+    !users ? h('p.quiet', linked(problem) ?? 'Loading…') : table({ name: 'users', className: 'choose', rows: users, record: userRecord },
       heads({ '': '', User: '', Role: '', Authentication: 'less' }),
       h('tbody', users.map(user => h('tr', { key: user.name },
         h('td', h('input', {
@@ -39,7 +40,9 @@ export function Users() {
         h('td.less', methodOf(user), factorOf(user)))))),
     users && h('section',
       h('h2.subhead', 'API tokens', h('span.quiet', 'An API token lets a program act on behalf of a user.')),
-      tokens.length === 0 ? h('p.quiet', 'No API tokens. Select a user to create one.') : h('table',
+      tokens.length === 0 ? h('p.quiet', 'No API tokens. Select a user to create one.') : table({
+        name: 'API tokens', rows: tokens, record: ({ user, token }) => ({ Token: token.label, User: user.name, Role: token.role, Expires: token.expires }),
+      },
         heads({ Token: '', User: '', Role: '', Expires: 'less', '': '' }),
         h('tbody', tokens.map(({ user, token }) => h('tr', { key: `${user.name}/${token.label}` },
           h('th', { scope: 'row' }, token.label),
@@ -59,3 +62,9 @@ const methodOf = ({ signsInWithHost, signsInWithProvider, signsInWithDirectory }
 /** @param {UserStatus} user */
 const factorOf = ({ hasSecondFactor, needsSecondFactor }) =>
   hasSecondFactor ? ', two-factor' : needsSecondFactor && h('span.quiet', ', two-factor setup pending')
+
+/** @param {UserStatus} user */
+const userRecord = user => ({
+  User: user.name, Role: user.role, 'Limited to tags': user.tags, Authentication: methodOf(user), 'Two-factor': Boolean(user.hasSecondFactor),
+  'Access problem': user.accessProblem,
+})

@@ -3,6 +3,8 @@ import { h, together } from '../parts/element.js'
 import { Heading, heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
+import { VMLink, vmLabel } from '../parts/vm-name.js'
 import { pageOf, useFilter } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { toggled } from '../state/sets.js'
@@ -37,10 +39,13 @@ export function WhatIf() {
     nodes.length === 0 ? h('p.quiet.after', 'Select the nodes that fail at the same time.')
       : problem || !answer ? h('p.quiet.after', linked(problem) ?? 'Calculating…') : together(
         h('p.after', { role: 'status', className: answer.isQuorumUnknown ? 'unknown' : !answer.hasQuorum && 'bad' }, h('b', answer.summary)),
-        answer.machines.length > 0 && h('table.after',
+        answer.machines.length > 0 && table({
+          name: `failure of ${nodes.join(' ')}`, className: 'after', rows: answer.machines,
+          record: ({ name, node, outcome, destination, reason }) => ({ VM: vmLabel(name), Node: node, Result: outcome, Destination: destination, Reason: reason }),
+        },
           heads({ VM: '', Node: 'less', Result: '', Reason: '' }),
           h('tbody', [...answer.machines].sort((a, b) => rank(a) - rank(b) || byName(a.name, b.name)).map(vm => h('tr', { key: vm.name },
-            h('th', { scope: 'row' }, h('a', { href: pageOf('machines', vm.name) }, vm.name)),
+            h('th', { scope: 'row' }, h(VMLink, { name: vm.name })),
             h('td.less', vm.node),
             h('td', h(ConditionText, { is: vm.outcome === 'restarts' ? (vm.cause ? warning : moving)(`${vm.keepsMemory ? 'Continues' : 'Restarts'} on ${vm.destination}`) : outcomes[vm.outcome] })),
             h('td', linked(vm.reason))))))))
