@@ -1,4 +1,5 @@
 import { remedyActions } from './actions/remedies.js'
+import { VMDialog } from './dialogs/vm-dialog.js'
 import { Console } from './frame/console.js'
 import { applyTheme } from './frame/settings.js'
 import { h } from './parts/element.js'
@@ -7,6 +8,6 @@ import { keepConnected } from './state/connection.js'
 import { resumeSession } from './state/session.js'
 
 applyTheme()
-ReactDOM.createRoot(document.getElementById('console')).render(h(RemedyContext.Provider, { value: remedyActions }, h(Console)))
+ReactDOM.createRoot(document.getElementById('console')).render(h(RemedyContext.Provider, { value: remedyActions }, h(Console), h(VMDialog)))
 resumeSession()
 keepConnected()

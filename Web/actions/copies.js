@@ -1,31 +1,43 @@
 import { ask } from '../parts/question.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { go, pageOf } from '../state/address.js'
 import { call, reasonOf, route } from '../state/calls.js'
 import { isOn, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { machineRefusal, refusal } from '../state/session.js'
+import { shownName } from '../words/names.js'
 import { listed } from '../words/numbers.js'
 import { encryptionActions } from './encryption.js'
 
-/**
- * Snapshots, backups, and where the disks of a machine lie.
- * @param {VMStatus} machine
- * @param {Session | null | undefined} session
- * @returns {Action[]}
- */
-export function copyActions(machine, session) {
-  const { name, disks, isTemplate } = machine.machine.definition
-  const isLocked = isTemplate ? 'A template cannot be changed.' : undefined
-  const hasNone = disks.length ? undefined : 'The VM has no disks.'
-  const isThick = disks.every(disk => disk.isThin) ? undefined : 'All disks must be thin-provisioned.'
+/** @typedef {Session | null | undefined} User */
+
+/** @param {VMStatus} machine */
+const lacksDisks = machine => machine.machine.definition.disks.length ? undefined : 'The VM has no disks.'
+
+/** @param {VMStatus} machine @param {User} session @returns {Action} */
+export function snapshotAction(machine, session) {
+  const isThick = machine.machine.definition.disks.every(disk => disk.isThin) ? undefined : 'All disks must be thin-provisioned.'
+  return { label: 'Take snapshot…', run: () => takeSnapshot(machine), reason: machineRefusal(session, 'operator') ?? lacksDisks(machine) ?? isThick }
+}
+
+/** @param {VMStatus} machine @param {User} session @returns {Action[]} */
+export function backupActions(machine, session) {
+  const name = nameOf(machine)
+  const mayNotRestore = refusal(session, 'administrator')
   return [
-    { label: 'Take snapshot…', run: () => takeSnapshot(machine), reason: machineRefusal(session, 'operator') ?? isLocked ?? hasNone ?? isThick },
-    { label: 'Back up…', run: () => backUp(name, session), reason: refusal(session, 'operator') ?? hasNone },
-    { label: 'Restore from backup…', to: pageOf('machines', name, 'restore'), reason: refusal(session, 'administrator') },
-    { label: 'Restore files…', to: pageOf('machines', name, 'restore-files'), reason: refusal(session, 'administrator') },
-    { label: 'Export to files…', run: () => exportToFiles(name, Boolean(machine.machine.encryption)), reason: refusal(session, 'administrator') ?? hasNone },
-    { label: 'Move disks…', to: pageOf('machines', name, 'move-disks'), reason: refusal(session, 'operator') ?? hasNone },
-    { label: 'Convert disks…', to: pageOf('machines', name, 'convert-disks'), reason: refusal(session, 'operator') ?? hasNone },
+    { label: 'Back up…', run: () => backUp(name, session), reason: refusal(session, 'operator') ?? lacksDisks(machine) },
+    { label: 'Restore from backup…', to: pageOf('machines', name, 'restore'), reason: mayNotRestore },
+    { label: 'Restore files…', to: pageOf('machines', name, 'restore-files'), reason: mayNotRestore },
+    { label: 'Export to files…', run: () => exportToFiles(name, Boolean(machine.machine.encryption)), reason: mayNotRestore ?? lacksDisks(machine) },
+  ]
+}
+
+/** @param {VMStatus} machine @param {User} session @returns {Action[]} */
+export function diskActions(machine, session) {
+  const reason = refusal(session, 'operator') ?? lacksDisks(machine)
+  return [
+    { label: 'Move disks…', to: pageOf('machines', nameOf(machine), 'move-disks'), reason },
+    { label: 'Convert disks…', to: pageOf('machines', nameOf(machine), 'convert-disks'), reason },
     ...encryptionActions(machine, session),
   ]
 }
@@ -37,7 +49,7 @@ export function copyActions(machine, session) {
  */
 export const snapshotActions = (machine, snapshot) => [
   { label: 'Revert…', run: () => revert(machine, snapshot) },
-  { label: 'Delete…', run: () => deleteSnapshot(machine, snapshot.name) },
+  { label: 'Delete…', run: () => deleteSnapshot(machine, snapshot) },
 ]
 
 /**
@@ -54,46 +66,49 @@ async function takeSnapshot(machine) {
   const name = nameOf(machine)
   const hasMemory = isOn(machine) || Boolean(machine.savedAt)
   ask({
-    title: `Take a snapshot of ${name}?`, yes: 'Take snapshot', field: { label: 'Name (lowercase letters, digits and hyphens)' },
+    title: `Take a snapshot of ${vmLabel(name)}?`, yes: 'Take snapshot', field: { label: 'Name' },
     extraField: 'Description (optional)', choice: hasMemory ? { label: 'Include memory' } : undefined,
     warnings: await pauseWarnings(machine),
     text: 'The snapshot saves the current contents of the disks.'
       + (hasMemory ? ' With memory, a revert also restores the running programs. The VM pauses while its memory is saved.' : ''),
     submit: ({ text, extra, isChecked }, callbacks) => order(`Taking the snapshot ${text} of ${name}`, 'POST', route('machines', name, 'snapshots'),
-      { name: text, description: extra.trim() || undefined, includesMemory: isChecked || undefined }, callbacks),
+      { name: text.trim(), description: extra.trim() || undefined, includesMemory: isChecked || undefined }, callbacks),
   })
 }
 
 /** @param {VMStatus} machine @param {MachineSnapshot} snapshot */
-function revert(machine, { name: snapshot, memoryByteCount, changedHardware }) {
+function revert(machine, snapshot) {
+  const { memoryByteCount, changedHardware } = snapshot
   const name = nameOf(machine)
   const restoresMemory = memoryByteCount && !changedHardware
   ask({
-    title: `Revert ${name} to ${snapshot}?`, yes: 'Revert', isDangerous: true, field: { label: `Type "${name}" to confirm.`, mustBe: name },
+    title: `Revert ${vmLabel(name)} to ${shownName(snapshot)}?`, yes: 'Revert', isDangerous: true,
+    field: { label: `Type "${vmLabel(name)}" to confirm.`, mustBe: vmLabel(name) },
     text: [
       'All data written to the disks since the snapshot was taken is lost.',
       changedHardware && `The memory is not restored, because the hardware has changed: ${listed(changedHardware)}.`,
       isOn(machine) && `The VM is powered off, and then ${restoresMemory ? 'continues from the snapshot' : 'boots again'}.`,
       machine.savedAt && 'The current saved state is discarded.',
     ].filter(Boolean).join(' '),
-    submit: (_, callbacks) => order(`Reverting ${name}`, 'POST', route('machines', name, 'snapshots', snapshot, 'revert'), undefined, callbacks),
+    submit: (_, callbacks) => order(`Reverting ${name}`, 'POST', route('machines', name, 'snapshots', snapshot.name, 'revert'), undefined, callbacks),
   })
 }
 
-/** @param {VMStatus} status @param {string} snapshot */
+/** @param {VMStatus} status @param {MachineSnapshot} snapshot */
 async function deleteSnapshot(status, snapshot) {
   const machine = nameOf(status)
   const yes = await ask({
-    title: `Delete the snapshot ${snapshot}?`, yes: 'Delete', isDangerous: true, text: `The current data of ${machine} does not change. You can no longer revert to this snapshot.`,
+    title: `Delete the snapshot ${shownName(snapshot)}?`, yes: 'Delete', isDangerous: true,
+    text: `The current data of ${vmLabel(machine)} does not change. You can no longer revert to this snapshot.`,
     warnings: await pauseWarnings(status),
   })
-  if (yes !== undefined) order(`Deleting a snapshot of ${machine}`, 'DELETE', route('machines', machine, 'snapshots', snapshot))
+  if (yes !== undefined) order(`Deleting a snapshot of ${machine}`, 'DELETE', route('machines', machine, 'snapshots', snapshot.name))
 }
 
 /** @param {string} machine @param {string} disk */
 export function deleteDisk(machine, disk) {
   ask({
-    title: `Delete disk ${disk} of ${machine}?`, yes: 'Delete', isDangerous: true, field: { label: `Type "${disk}" to confirm.`, mustBe: disk },
+    title: `Delete disk ${disk} of ${vmLabel(machine)}?`, yes: 'Delete', isDangerous: true, field: { label: `Type "${disk}" to confirm.`, mustBe: disk },
     text: 'All data on the detached disk is permanently deleted.',
     submit: (_, callbacks) => order(`Deleting a disk of ${machine}`, 'DELETE', route('machines', machine, 'disks', disk), undefined, callbacks),
   })
@@ -107,12 +122,13 @@ async function backUp(name, session) {
   if (plans.length === 0) {
     const who = refusal(session, 'administrator') ? 'Ask an administrator to add' : 'Add'
     const yes = await ask({
-      title: `Cannot back up ${name}`, yes: 'Open backup plans', text: problem || `No backup plan includes ${name}. ${who} the VM to a plan.`,
+      title: `Cannot back up ${vmLabel(name)}`, yes: 'Open backup plans',
+      text: problem || `No backup plan includes ${vmLabel(name)}. ${who} the VM to a plan.`,
     })
     return yes === undefined ? undefined : go(pageOf('backups'))
   }
   ask({
-    title: `Back up ${name}?`, yes: 'Back up',
+    title: `Back up ${vmLabel(name)}?`, yes: 'Back up',
     text: `The backup uses the ${plans.length === 1 ? 'plan' : 'plans'} ${listed(plans.map(({ plan }) => `${plan.name} (${plan.repository})`))}. `
       + 'The VM can keep running.',
     submit: (_, callbacks) => order(`Backing up ${name}`, 'POST', route('machines', name, 'backups'), {}, callbacks),
@@ -122,7 +138,7 @@ async function backUp(name, session) {
 /** @param {string} machine @param {boolean} isEncrypted */
 function exportToFiles(machine, isEncrypted) {
   ask({
-    title: `Export ${machine} to files?`, yes: 'Export', field: { label: 'Target directory (absolute path)' },
+    title: `Export ${vmLabel(machine)} to files?`, yes: 'Export', field: { label: 'Target directory (absolute path)' },
     text: 'The owner node writes the VM definition and a raw image of each disk. Use a mounted share, because the images can fill the system disk.',
     choice: isEncrypted ? { label: 'Write the images of this encrypted VM unencrypted' } : undefined,
     submit: ({ text: folder, isChecked }, callbacks) =>

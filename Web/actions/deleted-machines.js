@@ -4,6 +4,7 @@ import { route } from '../state/calls.js'
 import { freeName } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { refusal } from '../state/session.js'
+import { shownName } from '../words/names.js'
 
 /**
  * What can be done with a machine that was deleted.
@@ -13,7 +14,8 @@ import { refusal } from '../state/session.js'
  * @param {() => void} reload called after a change
  * @returns {Action[][]}
  */
-export function deletedMachineActions({ definition: { id, name } }, cluster, session, reload) {
+export function deletedMachineActions({ definition }, cluster, session, reload) {
+  const [id, name] = [definition.id, shownName(definition)]
   const reason = refusal(session, 'operator')
   return [
     [{ label: 'Undelete…', key: 'r', run: () => restore(id, name, freeName(name, cluster)).then(reload), reason }],

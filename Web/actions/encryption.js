@@ -1,5 +1,6 @@
 import { ask } from '../parts/question.js'
 import { saveFile } from '../parts/save-file.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { route } from '../state/calls.js'
 import { keyIDOf, newKey } from '../state/encryption.js'
 import { order } from '../state/orders.js'
@@ -13,9 +14,9 @@ import { refusal } from '../state/session.js'
  */
 export function encryptionActions({ machine: { encryption, definition: { name } } }, session) {
   const reason = refusal(session, 'administrator')
-  if (!encryption) return [{ label: 'Encrypt…', run: () => encrypt(name, `Encrypt ${name}?`, 'Encrypt'), reason }]
+  if (!encryption) return [{ label: 'Encrypt…', run: () => encrypt(name, `Encrypt ${vmLabel(name)}?`, 'Encrypt'), reason }]
   return [
-    { label: 'Rotate key…', run: () => encrypt(name, `Encrypt ${name} with the current key?`, 'Rotate key'), reason },
+    { label: 'Rotate key…', run: () => encrypt(name, `Encrypt ${vmLabel(name)} with the current key?`, 'Rotate key'), reason },
     { label: 'Decrypt…', run: () => decrypt(name), reason },
   ]
 }
@@ -30,7 +31,7 @@ const encrypt = (name, title, yes) => ask({
 
 /** @param {string} name */
 const decrypt = name => ask({
-  title: `Decrypt ${name}?`, yes: 'Decrypt', isDangerous: true,
+  title: `Decrypt ${vmLabel(name)}?`, yes: 'Decrypt', isDangerous: true,
   text: `Anyone who can read the storage can then read the data of the VM. ${spaceNote}`,
   submit: (_, callbacks) => order(`Decrypting ${name}`, 'POST', route('machines', name, 'encryption'), { isEncrypted: false }, callbacks),
 })

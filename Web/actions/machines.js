@@ -1,7 +1,7 @@
 import { ask, submitEach } from '../parts/question.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
-import { isOn, isTemplate, nameOf } from '../state/machines.js'
+import { displayNameOf, isOn, isTemplate, nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { previewImpact } from '../state/protection-impact.js'
 import { mayRunHere } from '../state/replication.js'
@@ -10,16 +10,17 @@ import { hasOneNode } from '../state/setup.js'
 import { current } from '../state/store.js'
 import { inactiveReason } from '../words/conditions.js'
 import { counted, some } from '../words/numbers.js'
-import { copyActions } from './copies.js'
-import { powerActions } from './power.js'
+import { backupActions, diskActions, snapshotAction } from './copies.js'
+import { powerActions, qemuActions } from './power.js'
 import { templateActions } from './templates.js'
 import { virtioActions } from './virtio.js'
+import { editAction } from './vm-settings.js'
 
 /**
- * What can be done with one machine or several.
+ * The actions for one VM or several, grouped by task.
  * @param {VMStatus[]} machines
  * @param {Session | null | undefined} session
- * @returns {Action[][]}
+ * @returns {ActionGroup[]}
  */
 export function machineActions(machines, session) {
   const names = machines.map(nameOf)
@@ -37,54 +38,55 @@ export function machineActions(machines, session) {
   const mayNotIfOff = mayNot ?? (on.length ? undefined : unknownReason ?? (isOne ? 'The VM is not running.' : 'None of the VMs is running.'))
   const mayNotIfOn = mayNot ?? (off.length ? undefined : !machines.every(mayRunHere) ? 'A VM that another site owns cannot start here.'
     : unknownReason ?? (isOne ? 'The VM is already running.' : 'All VMs are already running.'))
-  const power = powerActions(machines, mayNot)
   const startable = off.filter(machine => !isTemplate(machine))
   const stopped = off.filter(machine => !isOn(machine))
   const canMove = !hasOneNode(current().cluster)
   const query = (/** @type {string[]} */ names) => names.map(name => `machines=${encodeURIComponent(name)}`).join('&')
-  /** @type {Action[]} */
-  const edits = [
-    { label: 'Edit settings…', key: 'e', to: pageOf('machines', names[0], 'change'), reason: mayNot ?? unknownReason },
-    { label: 'Edit cloud-init…', to: pageOf('machines', names[0], 'cloud-init'), reason: mayNot ?? unknownReason },
-  ]
-  const clone = { label: 'Clone…', to: pageOf('machines', names[0], 'clone'), reason: mayNotHere ?? unknownReason }
+  const [vm] = machines
   const moves = canMove && stopped.length
     ? [{ label: 'Move to node…', to: `${pageOf('move-stopped')}?${query(stopped.map(nameOf))}`, reason: mayNot }] : []
-  const copies = isOne ? copyActions(machines[0], session).map(action => ({ ...action, reason: action.reason ?? unknownReason })) : []
   const deletion = {
     label: 'Delete…', run: () => remove(machines), isDangerous: true,
     reason: mayNotHere ?? (on.length ? 'Running VMs cannot be deleted.' : unknownReason),
   }
-  if (isOne && isTemplate(machines[0])) {
-    return [templateActions(machines[0], mayNotHere ?? unknownReason), [...edits, clone, ...moves], copies, [deletion]]
-  }
+  const powerGroup = group('Power', [
+    ...on.length < machines.length || off.length
+      ? [{ label: 'Start', run: () => start(startable), reason: mayNotIfOn ?? (startable.length ? undefined : 'A template cannot be started.') }] : [],
+    { label: 'Shut down…', key: 's', run: () => shutDown(on), reason: mayNotIfOff },
+    ...powerActions(machines, mayNot),
+    { label: 'Power off…', run: () => turnOff([...on, ...hung]), isDangerous: true, reason: hung.length ? mayNot : mayNotIfOff },
+  ])
+  const migration = canMove ? [{ label: 'Migrate…', key: 'm', to: `${pageOf('move')}?${query(names)}`, reason: mayNotIfOff }] : []
+  if (!isOne) return [powerGroup, group('Manage', [...migration, ...moves, ...qemuActions(machines, mayNot), deletion])]
+
+  const ifKnown = (/** @type {Action[]} */ actions) => actions.map(action => ({ ...action, reason: action.reason ?? unknownReason }))
+  const settings = { label: 'Edit settings…', key: 'e', to: pageOf('machines', names[0], isTemplate(vm) ? 'options' : 'hardware'), reason: mayNot ?? unknownReason }
+  const cloudInit = { label: 'Edit cloud-init…', to: pageOf('machines', names[0], 'cloud-init'), reason: mayNot ?? unknownReason }
+  const naming = [editAction(vm, session, 'Rename…', 'name'), { label: 'Clone…', to: pageOf('machines', names[0], 'clone'), reason: mayNotHere ?? unknownReason }]
+  const data = [group('Backup', ifKnown(backupActions(vm, session)), true), group('Disks', ifKnown(diskActions(vm, session)), true)]
+  const conversion = templateActions(vm, mayNotHere ?? unknownReason)
+  if (isTemplate(vm)) return [group('Template', conversion), group('Manage', [settings, cloudInit, ...naming, ...moves, deletion]), ...data]
   return [
-    isOne ? [
-      { label: 'Open console', key: 'o', to: pageOf('machines', names[0], 'screen'), reason: mayNotIfOff ?? screenReason(machines[0]) },
+    powerGroup,
+    group('Console', [
+      { label: 'Open console', key: 'o', to: pageOf('machines', names[0], 'screen'), reason: mayNotIfOff ?? screenReason(vm) },
       { label: 'Open serial console', to: pageOf('machines', names[0], 'serial'), reason: mayNotIfOff },
-    ] : [],
-    [
-      ...canMove ? [{ label: 'Migrate…', key: 'm', to: `${pageOf('move')}?${query(names)}`, reason: mayNotIfOff }] : [],
-      ...moves,
-      { label: 'Start', run: () => start(startable), reason: mayNotIfOn ?? (startable.length ? undefined : 'A template cannot be started.') },
-      { label: 'Shut down…', key: 's', run: () => shutDown(on), reason: mayNotIfOff },
-      ...power.filter(action => !action.isDangerous),
-    ],
-    isOne ? [
-      ...edits,
-      { label: 'High availability…', key: 'w', to: pageOf('machines', names[0], 'policy'), reason: mayNotHere },
-      ...virtioActions(machines[0], mayNot ?? unknownReason),
-      clone,
-      ...templateActions(machines[0], mayNotHere ?? unknownReason),
-    ] : [],
-    copies,
-    [
-      ...power.filter(action => action.isDangerous),
-      { label: 'Power off…', run: () => turnOff([...on, ...hung]), isDangerous: true, reason: hung.length ? mayNot : mayNotIfOff },
-      deletion,
-    ],
+      changeISO(vm, session),
+    ]),
+    group('Manage', [
+      ...migration, ...moves, ...ifKnown([snapshotAction(vm, session)]), settings,
+      { label: 'High availability…', key: 'w', to: pageOf('machines', names[0], 'policy'), reason: mayNotHere }, ...naming, deletion,
+    ]),
+    ...data,
+    group('Advanced', [cloudInit, ...virtioActions(vm, mayNot ?? unknownReason), ...conversion, ...qemuActions(machines, mayNot)], true),
   ]
 }
+
+/** @param {string} title @param {Action[]} actions @returns {ActionGroup} */
+const group = (title, actions, isFolded = false) => Object.assign(actions, { title, isFolded })
+
+/** @param {VMStatus} vm @param {Session | null | undefined} session */
+export const changeISO = (vm, session) => editAction(vm, session, 'Change ISO…', 'drive')
 
 /**
  * Why there is no picture of its screen.
@@ -96,7 +98,7 @@ export const screenReason = machine =>
 /** @param {VMStatus[]} machines */
 const start = machines => machines.forEach(machine =>
   order(`Starting ${nameOf(machine)}`, 'POST', route('machines', nameOf(machine), 'start'), undefined,
-    { again: pageOf('machines', nameOf(machine), 'change') }))
+    { again: pageOf('machines', nameOf(machine), 'hardware') }))
 
 /** @param {VMStatus[]} machines @param {boolean} force */
 const stop = (machines, force) => machines.forEach(machine =>
@@ -105,7 +107,7 @@ const stop = (machines, force) => machines.forEach(machine =>
 /** @param {VMStatus[]} machines */
 async function shutDown(machines) {
   const yes = await ask({
-    title: `Shut down ${some(machines.map(nameOf))}?`, yes: 'Shut down',
+    title: `Shut down ${some(machines.map(displayNameOf))}?`, yes: 'Shut down',
     text: 'The guest receives a shutdown request and shuts down gracefully.',
   })
   if (yes !== undefined) stop(machines, false)
@@ -114,7 +116,7 @@ async function shutDown(machines) {
 /** @param {VMStatus[]} machines */
 async function turnOff(machines) {
   const yes = await ask({
-    title: `Power off ${some(machines.map(nameOf))}?`, yes: 'Power off', isDangerous: true,
+    title: `Power off ${some(machines.map(displayNameOf))}?`, yes: 'Power off', isDangerous: true,
     text: 'Powering off is like pulling the power cord. Data that the guest has not written to disk is lost.',
   })
   if (yes !== undefined) stop(machines, true)
@@ -122,9 +124,9 @@ async function turnOff(machines) {
 
 /** @param {VMStatus[]} machines */
 async function remove(machines) {
-  const what = machines.length === 1 ? nameOf(machines[0]) : counted(machines.length, 'VM')
+  const what = machines.length === 1 ? displayNameOf(machines[0]) : counted(machines.length, 'VM')
   ask({
-    title: `Delete ${some(machines.map(nameOf))}?`, yes: 'Delete', isDangerous: true,
+    title: `Delete ${some(machines.map(displayNameOf))}?`, yes: 'Delete', isDangerous: true,
     text: 'The disks are kept for the retention period of the cluster, and use volume space. '
       + `Until then, you can undelete ${machines.length === 1 ? 'the VM' : 'the VMs'} on the "Deleted VMs" page.`,
     warnings: (await previewImpact({ deletedVMs: machines.map(nameOf) })).warnings,

@@ -1,11 +1,12 @@
 import { ask, submitEach } from '../parts/question.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { route } from '../state/calls.js'
 import { nameOf } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { some } from '../words/numbers.js'
 
 /**
- * Restart, pause, resume, save, reset and the replacement of QEMU. An action is listed only if it applies to one of the VMs.
+ * Restart, pause, resume, save and reset. An action is listed only if it applies to one of the VMs.
  * @param {VMStatus[]} machines
  * @param {string | undefined} reason why the user cannot run them
  * @returns {Action[]}
@@ -21,10 +22,20 @@ export function powerActions(machines, reason) {
     ...action('Pause', running, names => send('Pausing', 'pause', names)),
     ...action('Resume', paused, names => send('Resuming', 'resume', names)),
     ...action('Save state…', [...running, ...paused], save),
-    ...action('Replace QEMU…', [...running, ...paused], replaceQEMU),
     ...action('Reset…', running, reset, true),
     ...action('Discard saved state…', saved, discard, true),
   ]
+}
+
+/**
+ * The replacement of QEMU, if one of the VMs is running or paused.
+ * @param {VMStatus[]} machines
+ * @param {string | undefined} reason why the user cannot run it
+ * @returns {Action[]}
+ */
+export function qemuActions(machines, reason) {
+  const names = machines.filter(machine => machine.state === 'running' || machine.isPausedByUser).map(nameOf)
+  return names.length ? [{ label: 'Replace QEMU…', run: () => replaceQEMU(names), reason }] : []
 }
 
 /** @param {string} title @param {string} path @param {string[]} names */
@@ -32,7 +43,7 @@ const send = (title, path, names) => names.forEach(name => order(`${title} ${nam
 
 /** @param {string[]} names */
 const restart = names => ask({
-  title: `Restart ${some(names)}?`, yes: 'Restart', text: 'The guest shuts down and starts again. Pending changes are applied.',
+  title: `Restart ${some(names.map(vmLabel))}?`, yes: 'Restart', text: 'The guest shuts down and starts again. Pending changes are applied.',
   choice: { label: 'Power off instead of shutting down (unsaved data is lost)' },
   submit: ({ isChecked: force }, callbacks) => submitEach(names, callbacks, (name, callbacks) =>
     order(`Restarting ${name}`, 'POST', route('machines', name, 'restart'), { force }, callbacks)),
@@ -41,7 +52,7 @@ const restart = names => ask({
 /** @param {string[]} names */
 async function save(names) {
   const yes = await ask({
-    title: `Save the state of ${some(names)}?`, yes: 'Save state',
+    title: `Save the state of ${some(names.map(vmLabel))}?`, yes: 'Save state',
     text: 'The memory is written to the volume, and the VM stops. At its next start, the guest continues where it left off.',
   })
   if (yes !== undefined) send('Saving', 'save', names)
@@ -50,7 +61,7 @@ async function save(names) {
 /** @param {string[]} names */
 async function replaceQEMU(names) {
   const yes = await ask({
-    title: `Replace QEMU of ${some(names)}?`, yes: 'Replace QEMU',
+    title: `Replace QEMU of ${some(names.map(vmLabel))}?`, yes: 'Replace QEMU',
     text: 'The guest continues in a new process of the installed QEMU, after a pause as short as that of a live migration. '
       + 'A VM without shared memory needs free memory on its node for a copy.',
   })
@@ -62,7 +73,7 @@ async function replaceQEMU(names) {
 /** @param {string[]} names */
 async function reset(names) {
   const yes = await ask({
-    title: `Reset ${some(names)}?`, yes: 'Reset', isDangerous: true,
+    title: `Reset ${some(names.map(vmLabel))}?`, yes: 'Reset', isDangerous: true,
     text: 'The guest boots again without shutting down. Data that it has not written to disk is lost.',
   })
   if (yes !== undefined) send('Resetting', 'reset', names)
@@ -71,7 +82,7 @@ async function reset(names) {
 /** @param {string[]} names */
 async function discard(names) {
   const yes = await ask({
-    title: `Discard the saved state of ${some(names)}?`, yes: 'Discard', isDangerous: true,
+    title: `Discard the saved state of ${some(names.map(vmLabel))}?`, yes: 'Discard', isDangerous: true,
     text: 'The saved memory is deleted. At its next start, the guest boots as after a power failure.',
   })
   if (yes === undefined) return

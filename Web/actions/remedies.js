@@ -2,6 +2,7 @@ import { acknowledge } from './acknowledgments.js'
 import { clusterActions } from './cluster.js'
 import { machineActions } from './machines.js'
 import { nodeActions } from './nodes.js'
+import { settingActions } from './vm-settings.js'
 
 /**
  * The actions that messages and warnings offer. `main.js` passes them to the components, because actions open dialogs that show messages.
@@ -12,6 +13,7 @@ export const remedyActions = {
   onPage(address, cluster, session) {
     const [, place, name] = address.split('/')
     const [machine, node] = [place === 'machines' && cluster.machines.get(name), place === 'nodes' && cluster.nodes.get(name)]
-    return machine ? machineActions([machine], session) : node ? nodeActions(node, cluster, session) : place ? [] : clusterActions(cluster, session)
+    if (machine) return [...machineActions([machine], session), settingActions(machine, session)]
+    return node ? nodeActions(node, cluster, session) : place ? [] : clusterActions(cluster, session)
   },
 }

@@ -1,9 +1,9 @@
 import { ask } from '../parts/question.js'
 import { pageOf } from '../state/address.js'
-import { route } from '../state/calls.js'
 import { wantedOf } from '../state/machine-change.js'
 import { isOn, isTemplate, nameOf } from '../state/machines.js'
-import { order } from '../state/orders.js'
+import { saveDefinition } from '../state/save-definition.js'
+import { shownName } from '../words/names.js'
 
 /**
  * Deploys VMs from a template, and converts between a VM and a template.
@@ -22,11 +22,11 @@ export const templateActions = (vm, reason) => isTemplate(vm) ? [
 async function convert(vm) {
   const basis = wantedOf(vm)
   const answer = await ask({
-    title: `Convert ${basis.name} to a ${isTemplate(vm) ? 'VM' : 'template'}?`, yes: 'Convert',
+    title: `Convert ${shownName(basis)} to a ${isTemplate(vm) ? 'VM' : 'template'}?`, yes: 'Convert',
     text: isTemplate(vm) ? 'You can then start and change it. VMs that were deployed from it are not affected.'
       : 'A template cannot be started or changed until you convert it back. If the guest has run, first remove its identity with "cloud-init clean --machine-id" or Sysprep.',
   })
   if (answer === undefined) return
   const definition = { ...basis, isTemplate: !isTemplate(vm) || undefined }
-  order(`Changing ${basis.name}`, 'POST', route('machines', basis.name, 'definition'), { definition, basis })
+  saveDefinition(basis, definition)
 }

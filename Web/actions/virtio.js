@@ -1,8 +1,8 @@
 import { ask } from '../parts/question.js'
-import { route } from '../state/calls.js'
 import { wantedOf } from '../state/machine-change.js'
-import { order } from '../state/orders.js'
+import { saveDefinition } from '../state/save-definition.js'
 import { driverDisk, emulatedDevices, lacksVirtioDisk, withVirtio } from '../state/virtio.js'
+import { shownName } from '../words/names.js'
 
 /**
  * The switch to virtio, if the VM has emulated devices.
@@ -16,19 +16,18 @@ export const virtioActions = (machine, reason) =>
 /** @param {VMStatus} machine */
 function switchToVirtio(machine) {
   const basis = wantedOf(machine)
-  const { name } = basis
   const isUnprepared = basis.guest === 'windows' && lacksVirtioDisk(machine.machine.definition)
   ask({
-    title: `Switch ${name} to virtio?`, yes: 'Apply',
+    title: `Switch ${shownName(basis)} to virtio?`, yes: 'Apply',
     text: `These devices become virtio devices at the next start: ${emulatedDevices(basis).join(', ')}. `
-      + 'The guest needs virtio drivers. To undo the switch, select these buses and models again in "Edit settings".',
+      + 'The guest needs virtio drivers. To undo the switch, select these buses and models again on the Hardware tab.',
     warnings: isUnprepared
       ? ['Windows boots from a virtio disk only if it has used one before. Install virtio-win, and switch when Device Manager shows a virtio disk.']
       : [],
     choice: lacksVirtioDisk(basis) ? { label: 'Do not switch yet: add a small virtio disk to prepare Windows', first: isUnprepared } : undefined,
     submit: ({ isChecked }, callbacks) => {
       const definition = isChecked ? { ...basis, disks: [...basis.disks, driverDisk] } : withVirtio(basis)
-      return order(`Changing ${name}`, 'POST', route('machines', name, 'definition'), { definition, basis }, callbacks)
+      return saveDefinition(basis, definition, callbacks)
     },
   })
 }

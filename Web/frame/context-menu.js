@@ -1,6 +1,7 @@
 import { machineActions } from '../actions/machines.js'
 import { nodeActions } from '../actions/nodes.js'
 import { h, useEffect, useLayoutEffect, useRef, useState } from '../parts/element.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { current, useCluster, useStore } from '../state/store.js'
 import { some } from '../words/numbers.js'
@@ -47,7 +48,7 @@ function targetOf({ target, shiftKey, button, clientX: x, clientY: y }) {
   return { kind, names: kind === 'machines' && row?.matches('[aria-selected="true"]') ? selectedVMs : [name], x, y }
 }
 
-/** @param {MenuTarget} target @returns {Action[][]} */
+/** @param {MenuTarget} target @returns {ActionGroup[]} */
 function useActions({ kind, names }) {
   const cluster = useCluster()
   const session = useStore(state => state.session)
@@ -84,13 +85,14 @@ function Menu({ target, close }) {
     else return
     event.preventDefault()
   }
-  const label = `Actions for ${some(target.names)}`
+  const title = some(target.kind === 'machines' ? target.names.map(vmLabel) : target.names)
+  const label = `Actions for ${title}`
   return h('dialog.context-menu', {
     ref: dialog, 'aria-label': label, onClose: close, onKeyDown, onClick: event => event.target === event.currentTarget && close(),
     onContextMenu: (/** @type {MouseEvent} */ event) => { event.preventDefault(); close() },
   },
-    h('p', some(target.names)),
-    h('div', { role: 'menu', 'aria-label': label }, groups.map((group, index) => h('div', { key: index, role: 'group' }, group.map(action =>
+    h('p', title),
+    h('div', { role: 'menu', 'aria-label': label }, groups.map((group, index) => h('div', { key: index, role: 'group', 'aria-label': group.title }, group.map(action =>
       h('button', {
         key: action.label, role: 'menuitem', className: action.isDangerous && 'is-dangerous', title: action.reason,
         'aria-disabled': Boolean(action.reason), onClick: () => { if (!action.reason) { close(); perform(action) } },

@@ -1,4 +1,4 @@
-import { h, together, useEffect } from '../parts/element.js'
+import { h, together, useEffect, useState } from '../parts/element.js'
 import { HelpLink } from '../parts/help-link.js'
 import { useNow } from '../parts/now.js'
 import { Sign } from '../parts/sign.js'
@@ -11,7 +11,7 @@ import { offer } from './commands.js'
 /**
  * What is selected, and at the right what can be done with it.
  * @param {{
- *   title: string, subject?: string, note?: string, actions: Action[][], shell?: string, isFull?: boolean, help?: string,
+ *   title: string, subject?: string, note?: string, actions: ActionGroup[], shell?: string, isFull?: boolean, help?: string,
  *   children?: ReactNode
  * }} props
  *   subject: what the actions are about, when it is not the page; shell: the command that shows the same;
@@ -28,12 +28,29 @@ export function Page({ title, subject = title, note, actions, shell, isFull, hel
       children,
       h(HelpLink, { topic: help })),
     h('aside.actions', { id: 'actions', 'aria-label': 'Actions' },
-      h('h2', subject),
+      h('h2', h('bdi', subject)),
       isLive && note && h('p', note),
       reason && h('p', reason),
-      actions.filter(group => group.length).map((group, index) => h('ul', { key: index }, group.map(action =>
-        h('li', { key: action.label }, reason ? h('div.off', action.label) : h(ActionButton, { action }))))),
+      h(ActionGroups, { groups: actions.filter(group => group.length), isOff: Boolean(reason) }),
       shell && h('p.shell', 'CLI equivalent', h('code', shell))))
+}
+
+/**
+ * At most one folded group is open, so that all actions fit into the pane.
+ * @param {{ groups: ActionGroup[], isOff: boolean }} props isOff: no action is available, and the pane states the reason
+ */
+function ActionGroups({ groups, isOff }) {
+  const [open, setOpen] = useState(/** @type {string | undefined} */ (undefined))
+  return groups.map((actions, index) => {
+    const { title, isFolded } = actions
+    // Neighbors with the same reason show it once, after the last of them.
+    const list = h('ul', actions.map((action, at) => h('li', { key: action.label },
+      isOff ? h('div.off', action.label) : h(ActionButton, { action, showsReason: action.reason !== actions[at + 1]?.reason }))))
+    /** @param {Event} event */
+    const toggle = event => { event.preventDefault(); setOpen(open === title ? undefined : title) }
+    return isFolded ? h('details.group', { key: title, open: open === title }, h('summary', { onClick: toggle }, title), list)
+      : h('div.group', { key: title ?? index }, title && h('h3', title), list)
+  })
 }
 
 /**
@@ -48,9 +65,9 @@ export function useTitle(title) {
   useEffect(() => { document.title = [title, cluster, 'Apus'].filter(Boolean).join(' - ') }, [title, cluster])
 }
 
-/** @param {{ action: Action }} props */
-function ActionButton({ action: { label, key, to, run, reason, isDangerous } }) {
-  if (reason) return h('div.off', label, h('small', reason))
+/** @param {{ action: Action, showsReason: boolean }} props */
+function ActionButton({ action: { label, key, to, run, reason, isDangerous }, showsReason }) {
+  if (reason) return h('div.off', { title: reason }, label, showsReason && h('small', reason))
   const className = isDangerous && 'is-dangerous'
   const hint = key && h('kbd', { 'aria-hidden': true }, key.toUpperCase())
   const attributes = { className, 'aria-keyshortcuts': key }

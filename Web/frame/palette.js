@@ -8,18 +8,20 @@ import { createNetwork } from '../actions/networks.js'
 import { createDeviceMapping } from '../actions/passthrough.js'
 import { nodeActions } from '../actions/nodes.js'
 import { addShare } from '../actions/shares.js'
+import { settingActions } from '../actions/vm-settings.js'
 import { h, useEffect, useId, useMemo, useState } from '../parts/element.js'
 import { useDialog } from '../parts/question.js'
 import { ConditionSign, Icon } from '../parts/sign.js'
 import { eventsAbout, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { volumesOf } from '../state/disks.js'
-import { nameOf, sortedMachines } from '../state/machines.js'
-import { addressesOf, matchesAction, matchesLabel, search } from '../state/search.js'
+import { displayNameOf, nameOf, sortedMachines } from '../state/machines.js'
+import { addressesOf, matchesAction, matchesLabel, search, searchNameOf } from '../state/search.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { allTags } from '../state/tags.js'
 import { machineCondition, nodeCondition } from '../words/conditions.js'
+import { shownName } from '../words/names.js'
 import { offered, perform } from './commands.js'
 
 /** @typedef {{ group: string, label: string, mark: ReactNode, note?: string, action: Action }} Hit */
@@ -133,7 +135,7 @@ function find(text, cluster, session, images = [], networks = []) {
   const wanted = text.trim().toLowerCase()
   const fits = (/** @type {string} */ label) => matchesLabel(wanted, label)
   const machines = !wanted ? []
-    : search(wanted, sortedMachines(cluster), nameOf, addressesOf, ({ machine }) => machine.definition.description).slice(0, shownOfEach)
+    : search(wanted, sortedMachines(cluster), searchNameOf, addressesOf, ({ machine }) => machine.definition.description).slice(0, shownOfEach)
   const seesCluster = Boolean(wanted && session?.cluster && !session.seesSomeMachines)
   const networkNames = search(wanted, networks, ({ network }) => network.name, () => [], ({ network }) => network.note)
     .map(({ network }) => network.name)
@@ -146,13 +148,13 @@ function find(text, cluster, session, images = [], networks = []) {
     : search(wanted, [...cluster.nodes.values()], node => node.name, node => [node.address]).slice(0, shownOfEach)
   return [
     ...machines.map(machine =>
-      place('VMs', nameOf(machine), machineCondition(machine), pageOf('machines', nameOf(machine)), machine.owner)),
+      place('VMs', displayNameOf(machine), machineCondition(machine), pageOf('machines', nameOf(machine)), machine.owner)),
     ...nodes.map(node => place('Nodes', node.name, nodeCondition(node, cluster), pageOf('nodes', node.name))),
     ...links('Tags', 'machine', allTags(sortedMachines(cluster)).filter(fits), tag => `${pageOf('machines')}?tag=${encodeURIComponent(tag)}`),
     ...links('Volumes', 'storage', seesCluster ? volumesOf(cluster).map(volume => volume.label).filter(fits) : [],
       label => pageOf('storage', label)),
     ...links('Networks', 'network', networkNames, () => pageOf('networks')),
-    ...links('Images', 'image', images.map(image => image.name).filter(fits), () => pageOf('images')),
+    ...links('Images', 'image', images.map(shownName).filter(fits), () => pageOf('images')),
     ...commands.slice(0, shownOfEach).map(asAction),
     ...pages.filter(page => fits(page.label) && !(page.isForSome ? machineRefusal : refusal)(session, page.role ?? 'reader')).map(({ icon, isForSome, ...action }) =>
       ({ group: 'Pages', label: action.label, mark: h(Icon, { name: icon }), action })),
@@ -168,12 +170,13 @@ function find(text, cluster, session, images = [], networks = []) {
  * @returns {Hit[]}
  */
 function matchingActions(terms, cluster, session) {
-  /** @param {string} group @param {string} name @param {Action[]} actions */
-  const hitsOf = (group, name, actions) => actions.filter(({ label }) => matchesAction(terms, name, label))
+  /** @param {string} group @param {string} name @param {string} searchName @param {Action[]} actions */
+  const hitsOf = (group, name, searchName, actions) => actions.filter(({ label }) => matchesAction(terms, searchName, label))
     .map(action => ({ ...asAction(action), group, label: `${name}: ${action.label}`, note: action.reason }))
-  const nodeHits = (/** @type {NodeStatus} */ node) => hitsOf('Node actions', node.name, nodeActions(node, cluster, session).flat())
-  const vmHits = (/** @type {VMStatus} */ machine) => hitsOf('VM actions', nameOf(machine),
-    [...machineActions([machine], session).flat(), { label: 'Events', to: eventsAbout(nameOf(machine)) }])
+  const nodeHits = (/** @type {NodeStatus} */ node) => hitsOf('Node actions', node.name, node.name, nodeActions(node, cluster, session).flat())
+  const vmHits = (/** @type {VMStatus} */ machine) => hitsOf('VM actions', displayNameOf(machine), searchNameOf(machine), [
+    ...machineActions([machine], session).flat(), ...settingActions(machine, session), { label: 'Events', to: eventsAbout(nameOf(machine)) },
+  ])
   const isAvailable = (/** @type {Hit} */ hit) => !hit.action.reason
   const nodes = session?.seesSomeMachines ? [] : [...cluster.nodes.values()]
   const namedNodes = nodes.filter(node => terms.includes(node.name))

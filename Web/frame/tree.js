@@ -7,8 +7,9 @@ import { needsAttention } from '../state/protection.js'
 import { refusal } from '../state/session.js'
 import { hasOneNode } from '../state/setup.js'
 import { useCluster, useStore } from '../state/store.js'
-import { nodeCondition } from '../words/conditions.js'
+import { nodeCondition, volumeCondition } from '../words/conditions.js'
 import { grouped, percent } from '../words/numbers.js'
+import { VMGroups } from './vm-tree.js'
 
 export function Tree() {
   const cluster = useCluster()
@@ -35,8 +36,9 @@ export function Tree() {
     !hasOneNode(cluster) && item(`${pageOf('machines')}?state=moving`, 'Migrating', count(machines.filter(isMoving).length)),
     item(`${pageOf('machines')}?state=template`, 'Templates', count(machines.filter(isTemplate).length)),
   ]
+  const groups = h(VMGroups, { current: parts[0] === 'machines' ? parts[1] : undefined })
   if (session.seesSomeMachines) return h('nav.tree', { 'aria-label': 'Cluster' }, h('ul',
-    h(Branch, { icon: 'machine', label: 'Your VMs' }, ofMachines),
+    h(Branch, { icon: 'machine', label: 'Your VMs' }, ofMachines, groups),
     leaf(pageOf('what-if'), 'node', 'What if nodes fail'),
     machines.some(machine => machine.replication) && leaf(pageOf('replication'), 'cluster', 'Replication'),
     leaf(pageOf('tasks'), 'tasks', 'Tasks'),
@@ -46,14 +48,18 @@ export function Tree() {
     h(Branch, { icon: 'machine', label: 'VMs' },
       ofMachines,
       item(pageOf('imports'), 'Imports'),
-      item(pageOf('deleted-machines'), 'Deleted')),
+      item(pageOf('deleted-machines'), 'Deleted'),
+      groups),
     h(Branch, { icon: 'node', label: 'Nodes' },
       item(pageOf('nodes'), 'All nodes', count(cluster.nodes.size)),
       [...cluster.nodes.values()].map(node =>
         item(pageOf('nodes', node.name), node.name, h(ConditionSign, { is: nodeCondition(node, cluster) })))),
     h(Branch, { icon: 'storage', label: 'Storage' },
-      volumes.map(volume => item(pageOf('storage', volume.label), volume.label, count(percent(volume.usedPart)))),
-      item(pageOf('storage'), 'All disks', count(cluster.disks.size))),
+      item(pageOf('storage'), 'All volumes', count(volumes.length)),
+      volumes.map(volume => {
+        const is = volumeCondition(volume, cluster)
+        return item(pageOf('storage', volume.label), volume.label, is.tone === 'good' ? count(percent(volume.usedPart)) : h(ConditionSign, { is }))
+      })),
     leaf(pageOf('images'), 'image', 'Images'),
     leaf(pageOf('networks'), 'network', 'Networks'),
     leaf(pageOf('firewall'), 'firewall', 'Firewall'),
@@ -71,8 +77,8 @@ export function Tree() {
 /** @param {ReactNode} value */
 const count = value => h('span.count', typeof value === 'number' ? grouped(value) : value)
 
-/** These stand for what lies below them, too: a machine, the fence device of a node, a report. */
-const roofs = /^#\/(machines|nodes\/[^/]+|firewall|devices|reports|receivers|users)$/
+/** These items are also current on the pages below them, such as the fence device of a node or a report. */
+const roofs = /^#\/(nodes\/[^/]+|storage\/[^/]+|firewall|devices|reports|receivers|users)$/
 
 /** @param {string} to @param {string} here */
 const isCurrent = (to, here) => to === here || roofs.test(to) && here.startsWith(`${to}/`)

@@ -72,7 +72,7 @@ export const ChoiceField = ({ label, hint, value, set, options }) =>
 export const optionsOf = names => names.map(name => [name, name])
 
 /** @param {{ label: string, hint?: string, isOn: boolean, set: (isOn: boolean) => void }} props */
-export const CheckField = ({ label, hint, isOn, set }) => h('p',
+export const CheckField = ({ label, hint, isOn, set }) => h('p.check-field',
   h('label', h('input', { type: 'checkbox', checked: isOn, onChange: event => set(event.target.checked) }), ' ', label),
   hint && h('small.quiet', ' ', hint))
 

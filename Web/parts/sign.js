@@ -1,3 +1,4 @@
+import { conditionText } from '../words/conditions.js'
 import { h, together } from './element.js'
 
 /**
@@ -18,10 +19,10 @@ export const Icon = ({ name }) => h('svg.icon', { 'aria-hidden': true }, h('use'
  * How something is, as a mark alone.
  * @param {{ is: Condition }} props
  */
-export const ConditionSign = ({ is }) => h(Sign, { name: is.sign, tone: is.tone, word: is.word })
+export const ConditionSign = ({ is }) => h(Sign, { name: is.sign, tone: is.tone, word: conditionText(is) })
 
 /**
  * How something is: mark and word.
  * @param {{ is: Condition }} props
  */
-export const ConditionText = ({ is }) => h('span.condition', h(Sign, { name: is.sign, tone: is.tone }), is.word)
+export const ConditionText = ({ is }) => h('span.condition', h(Sign, { name: is.sign, tone: is.tone }), conditionText(is))

@@ -1,9 +1,7 @@
 /**
- * A network adapter as it stands in a form.
- * @typedef {{ name: string, bridge: string, isFiltered: boolean, addresses: string, model?: AdapterModel, isKept?: boolean }} AdapterForm
- *   bridge: as `linkOf` says it; isFiltered: its guest
- *   sends from the machine's own MAC addresses alone; addresses: the only IP addresses that it sends from, as they are typed; isKept: it is
- *   there, and keeps its name
+ * A network adapter of a new VM.
+ * @typedef {{ name: string, bridge: string, isFiltered: boolean, addresses: string, model?: AdapterModel }} AdapterForm
+ *   bridge: a result of `linkOf`; isFiltered: it has the MAC filter; addresses: the allowed source IP addresses, as typed
  */
 
 /** @param {string} name @param {string} bridge @param {AdapterModel} [model] @returns {AdapterForm} */
@@ -24,26 +22,24 @@ export const linkLabel = link => link.startsWith('network:') ? link.slice('netwo
 /** @param {VMInterface} adapter */
 export const placeOf = adapter => linkLabel(linkOf(adapter)) + (adapter.vlans ? ` with VLANs ${adapter.vlans.join()}` : '')
 
-/** @param {VMInterface} adapter @returns {AdapterForm} */
-export const adapterForm = ({ name, bridge, network, model, hasMACFilter = false, addresses = [] }) =>
-  ({ name, bridge: linkOf({ bridge, network }), isFiltered: hasMACFilter, addresses: addresses.join(', '), ...model && { model }, isKept: true })
-
 /**
- * What a form asks for.
- * @param {AdapterForm} form
- * @param {VMInterface} [before] what it is; what the form does not show stays
+ * Connects an adapter to a network or a bridge. Only a network can carry tagged VLANs.
+ * @param {VMInterface} adapter
+ * @param {string} link a result of `linkOf`
  * @returns {VMInterface}
  */
-export function adapterOf({ name, bridge, isFiltered, addresses, model }, before) {
+export function withLink(adapter, link) {
+  const network = /^network:(.*)/.exec(link)?.[1]
+  return network ? { ...adapter, bridge: '', network } : { ...adapter, bridge: link, network: undefined, vlans: undefined }
+}
+
+/**
+ * The new adapter that a form describes. It has the MAC filter unless the request disables it.
+ * @param {AdapterForm} form
+ */
+export function adapterOf({ name, bridge, isFiltered, addresses, model }) {
   const typed = addresses.split(/[\s,]+/).filter(Boolean)
-  // A new adapter has the filter unless the request turns it off.
-  const hasMACFilter = isFiltered || (before ? undefined : false)
-  const adapter = { mac: newMAC(), ...before, name, bridge, hasMACFilter, addresses: typed.length ? typed : undefined }
-  // Only virtio supports multiqueue.
-  if (model !== before?.model) Object.assign(adapter, { model, queues: undefined })
-  const network = /^network:(.*)/.exec(bridge)?.[1]
-  if (network) return { ...adapter, bridge: '', network }
-  return before?.network ? { ...adapter, network: undefined, vlans: undefined } : adapter
+  return withLink({ mac: newMAC(), name, bridge, hasMACFilter: isFiltered, addresses: typed.length ? typed : undefined, model }, bridge)
 }
 
 /** 52:54 and 32 bits of chance, as nodes make them. */

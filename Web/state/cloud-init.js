@@ -106,15 +106,15 @@ export const seedForm = ({ cloudInit: seed }) => ({
 })
 
 /**
- * The request that saves the form.
+ * The definition with the settings of the form.
  * @param {ReturnType<typeof seedForm>} form
  * @param {VMDefinition} basis
  */
-export function seedRequest(form, basis) {
+export function withSeed(form, basis) {
   // Without its instance ID, an imported guest would be configured again.
   const identity = basis.cloudInit?.instanceID ? { instanceID: basis.cloudInit.instanceID } : {}
   const seed = { ...identity, ...loginOf({ ...emptyCloudInit, ...form }), network: form.network.trim() ? form.network : undefined }
-  return { definition: { ...basis, cloudInit: form.isEnabled ? seed : undefined }, basis }
+  return { ...basis, cloudInit: form.isEnabled ? seed : undefined }
 }
 
 /** Replaces the account fields of a Windows guest. A definition never contains a password, and Windows cannot use a hash. */

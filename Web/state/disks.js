@@ -1,4 +1,5 @@
 import { byName } from '../words/numbers.js'
+import { remembered } from './machines.js'
 
 /** @typedef {{ id: string, label: string, disk: SharedDiskStatus, usedPart: number, largestFree: number }} Volume */
 /** @typedef {{ name?: string, byteOffset: number, byteCount: number, isDeleted?: boolean }} Piece name: MACHINE/DISK; absent where nothing lies */
@@ -8,6 +9,21 @@ import { byName } from '../words/numbers.js'
  * @param {Cluster} cluster
  */
 export const volumesOf = cluster => allVolumes(cluster).filter(({ disk }) => disk.volumeState !== 'unused')
+
+/**
+ * The volume of a disk. A new disk is created on the volume that has the ownership record of its VM.
+ * @param {Cluster} cluster
+ * @param {VirtualMachine} machine
+ * @param {string} disk
+ */
+export const volumeOfDisk = (cluster, { extents, ownershipSlot }, disk) => volumesOf(cluster).find(({ id }) => id === (extents[disk] ?? ownershipSlot).disk)
+
+/**
+ * The volumes that have disks of a VM.
+ * @param {Cluster} cluster
+ * @param {VirtualMachine} machine
+ */
+export const volumesOfVM = (cluster, { extents }) => volumesOf(cluster).filter(({ id }) => Object.values(extents).some(extent => extent.disk === id))
 
 /** @param {Cluster} cluster */
 export const usesNFS = cluster => volumesOf(cluster).some(({ disk }) => disk.backend?.kind === 'nfs')
@@ -36,8 +52,8 @@ const trailingMetadata = 2 ** 20
 /** The bytes at both ends of every volume that hold its metadata. */
 export const metadataByteCount = leadingMetadata + trailingMetadata
 
-/** @param {Cluster} cluster @returns {Volume[]} */
-const allVolumes = cluster => [...cluster.disks.values()].flatMap(disk => {
+/** @type {(cluster: Cluster) => Volume[]} */
+const allVolumes = remembered(cluster => cluster.disks, disks => [...disks.values()].flatMap(disk => {
   if (!('clusterSharedVolume' in disk.content)) return []
   const free = pieces(disk).filter(piece => !piece.name).map(({ byteOffset, byteCount }) =>
     Math.min(byteOffset + byteCount, disk.byteCount - trailingMetadata) - Math.max(byteOffset, leadingMetadata))
@@ -45,7 +61,7 @@ const allVolumes = cluster => [...cluster.disks.values()].flatMap(disk => {
     id: disk.id, label: disk.content.clusterSharedVolume.label, disk,
     usedPart: 1 - (disk.freeByteCount ?? 0) / disk.byteCount, largestFree: Math.max(0, ...free),
   }
-}).sort((a, b) => byName(a.label, b.label))
+}).sort((a, b) => byName(a.label, b.label)))
 
 /**
  * A volume from its first block to its last: what lies there, and the room between.

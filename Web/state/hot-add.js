@@ -3,20 +3,19 @@ import { sizeText } from '../words/quantities.js'
 /** @typedef {{ memory: number, vcpus: number, maxMemory?: string, maxVcpus?: string }} SizeForm memory in GiB; an empty maximum disables hot-add */
 
 /**
- * The form fields for the maximums of a VM.
+ * The sizes of a VM as a form.
  * @param {VMDefinition} definition
+ * @returns {SizeForm}
  */
-export const maximumsForm = ({ maxMemoryMiB, maxVCPUs }) =>
-  ({ maxMemory: maxMemoryMiB ? String(maxMemoryMiB / 1024) : '', maxVcpus: String(maxVCPUs ?? '') })
+export const sizeFormOf = ({ memoryMiB, vcpus, maxMemoryMiB, maxVCPUs }) =>
+  ({ memory: memoryMiB / 1024, vcpus, maxMemory: maxMemoryMiB === undefined ? '' : String(maxMemoryMiB / 1024), maxVcpus: String(maxVCPUs ?? '') })
 
 /**
- * The fields of a definition for the maximums in a form. They override those of `basis`.
+ * The fields of a definition for the maximums in a form.
  * @param {Partial<SizeForm>} form
- * @param {VMDefinition} [basis]
  */
-export const maximumsOf = ({ maxMemory, maxVcpus }, basis) => ({
-  ...maxMemory || basis?.maxMemoryMiB ? { maxMemoryMiB: maxMemory ? Math.round(Number(maxMemory) * 1024) : undefined } : {},
-  ...maxVcpus || basis?.maxVCPUs ? { maxVCPUs: maxVcpus ? Number(maxVcpus) : undefined } : {},
+export const maximumsOf = ({ maxMemory, maxVcpus }) => ({
+  ...maxMemory && { maxMemoryMiB: Math.round(Number(maxMemory) * 1024) }, ...maxVcpus && { maxVCPUs: Number(maxVcpus) },
 })
 
 /**

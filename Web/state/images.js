@@ -6,6 +6,12 @@ import { useCluster, useStore } from './store.js'
 const pause = 1000
 
 /**
+ * Whether an image can be in a CD-ROM drive.
+ * @param {ImageStatus} image
+ */
+export const fitsDrive = ({ digest, isSparse }) => digest !== undefined && !isSparse
+
+/**
  * Disk images that the cluster keeps, by name. Asked for anew when something was done, and while one is being added.
  * @returns {Answer<ImageStatus[]>}
  */

@@ -1,4 +1,4 @@
-import { bytes, byName } from '../words/numbers.js'
+import { byName } from '../words/numbers.js'
 import { adapterOf, linkOf, newAdapter, newMAC } from './adapters.js'
 import { bootDevices } from './boot-order.js'
 import { cloudInitOf, emptyCloudInit, withoutAccount } from './cloud-init.js'
@@ -36,37 +36,6 @@ export function hardwareOf(cluster) {
   }
 }
 
-/** What a partition's name has room for; a disk lies on its volume as MACHINE/DISK. */
-const longestExtentName = 36
-
-/**
- * Why disks cannot be called so on a volume.
- * @param {string} machine
- * @param {{ name: string }[]} disks
- */
-export function diskNameProblem(machine, disks) {
-  const disk = disks.find(disk => machine.length + 1 + disk.name.length > longestExtentName)
-  return disk && `The VM name and the disk name ${disk.name} are too long. Together they can have at most ${longestExtentName - 1} characters.`
-}
-
-/**
- * Why there is no room for the disks of a new machine. Thin ones get theirs as they are written.
- * @param {Pick<MachineWish, 'volume' | 'disks'>} wish
- * @param {import('./disks.js').Volume[]} volumes
- */
-export function roomProblem({ volume, disks }, volumes) {
-  const [place] = volumes.filter(({ label }) => !volume || label === volume).sort((a, b) => roomOn(b) - roomOn(a))
-  const needed = disks.reduce((sum, disk) => sum + (disk.isThin ? 0 : disk.size), 0) * 2 ** 30
-  if (!place || needed <= roomOn(place)) return undefined
-  return `The disks need ${bytes(needed)}, but ${place.label} has only ${bytes(roomOn(place))} free.`
-}
-
-/**
- * The free space, including that of deleted VMs whose retention period has ended.
- * @param {import('./disks.js').Volume} volume
- */
-const roomOn = ({ disk }) => (disk.freeByteCount ?? 0) + (disk.reclaimableByteCount ?? 0)
-
 /** @param {MachineWish} wish */
 export const bootDevicesOf = wish => bootDevices({ ...wish, drives: wish.cdrom ? [wish.cdrom] : [] })
 
@@ -92,7 +61,7 @@ export const definitionOf = (wish, { bridges, machineTypes }) => ({
  * @param {string} name
  * @returns {VMDefinition}
  */
-export const copyOf = ({ isTemplate, ...definition }, name) => ({
+export const copyOf = ({ isTemplate, displayName, ...definition }, name) => ({
   ...definition, name, id: newID(), interfaces: definition.interfaces.map(({ addresses, ...adapter }) => ({ ...adapter, hasMACFilter: !!adapter.hasMACFilter, mac: newMAC() })),
 })
 

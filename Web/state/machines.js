@@ -1,6 +1,5 @@
-import { shownName } from '../words/names.js'
+import { nameProblem, shownName, unusedName } from '../words/names.js'
 import { byName } from '../words/numbers.js'
-import { securityOf } from './secure-boot.js'
 
 /**
  * The identifier of a VM, for keys, URLs and commands.
@@ -22,15 +21,6 @@ export const isTemplate = machine => machine.machine.definition.isTemplate === t
  * @param {VMStatus} machine
  */
 export const isStopped = machine => machine.state === 'stopped' && !isTemplate(machine)
-
-/**
- * Whether its firmware refuses what Microsoft signs today, and nobody has agreed yet that this changes.
- * @param {VMStatus} machine
- */
-export function hasOldKeys({ planned, machine: { definition } }) {
-  const wanted = planned ?? definition
-  return securityOf(wanted).secureBoot && !wanted.secureBootKeys
-}
 
 /**
  * Whether it takes memory and processors on its node.
@@ -64,11 +54,18 @@ export const diskBytes = machine => machine.machine.definition.disks.reduce((sum
  * @param {string} name
  * @param {Cluster} cluster
  */
-export function freeName(name, { machines }) {
-  let free = name
-  for (let number = 2; machines.has(free); number++) free = `${name}-${number}`
-  return free
-}
+export const freeName = (name, cluster) => unusedName(name, definitionsOf(cluster))
+
+/**
+ * Why a VM cannot have a name.
+ * @param {string} name
+ * @param {Cluster} cluster
+ * @param {string} [own] the identifier of the VM that is renamed
+ */
+export const vmNameProblem = (name, cluster, own) => nameProblem(name, definitionsOf(cluster).filter(other => other.name !== own))
+
+/** @param {Cluster} cluster */
+const definitionsOf = ({ machines }) => [...machines.values()].map(({ machine }) => machine.definition)
 
 /**
  * Sorted by name, and the same list for the same machines.

@@ -6,7 +6,19 @@ const synonyms = {
   'Delete…': 'remove', 'Open console': 'display screen vnc', 'Drain…': 'evacuate maintenance', 'Evict…': 'remove',
   'Take snapshot…': 'checkpoint create', 'Add image…': 'upload iso images', 'Create network…': 'add new vlan switch', 'Add user…': 'create new account',
   'Create VM…': 'add new', Images: 'iso upload', Manual: 'help documentation',
+  'Change ISO…': 'mount unmount insert eject attach cd cd-rom cdrom dvd media image', 'Rename…': 'change name', 'Edit settings…': 'hardware change',
+  'Edit memory…': 'ram dynamic change resize', 'Edit processors…': 'cpu cpus vcpu vcpus cores change', 'Edit firmware…': 'uefi bios secure boot tpm',
+  'Add network adapter…': 'nic new', 'Add disk…': 'new', 'Edit description and tags…': 'notes', 'Edit recovery options…': 'crash fault tolerance',
 }
+
+/** @param {string} label of an action for one device, such as "Edit disk root…" */
+const deviceSynonyms = label => label.startsWith('Edit disk ') ? 'grow resize expand extend' : label.startsWith('Edit adapter ') ? 'nic network vlan' : ''
+
+/**
+ * The identifier and the typed name of a VM in lowercase, for a search.
+ * @param {VMStatus} machine
+ */
+export const searchNameOf = ({ machine: { definition: { name, displayName } } }) => displayName ? `${displayName.toLowerCase()} ${name}` : name
 
 /**
  * Whether all search terms match an action or the name of its VM or node. Verbs match from their first letter, so "start" does not find
@@ -16,7 +28,7 @@ const synonyms = {
  * @param {string} label
  */
 export const matchesAction = (terms, name, label) =>
-  terms.every(term => name.includes(term) || ` ${label.toLowerCase()} ${synonyms[label] ?? ''}`.includes(` ${term}`))
+  terms.every(term => name.includes(term) || ` ${label.toLowerCase()} ${synonyms[label] ?? deviceSynonyms(label)}`.includes(` ${term}`))
 
 /**
  * Whether a search matches the label of an action or a page, or its synonyms.
@@ -47,5 +59,5 @@ export function search(text, items, nameOf, addressesOf, descriptionOf = () => u
   const keysOf = (/** @type {Item} */ item) => /[.:]/.test(text) ? [nameOf(item), ...addressesOf(item)] : [nameOf(item)]
   const matches = items.filter(item => nameOf(item).includes(text) || keysOf(item).some(key => key.startsWith(text)))
   const described = items.filter(item => descriptionOf(item)?.toLowerCase().includes(text))
-  return [...new Set([...matches.filter(item => keysOf(item).includes(text)), ...matches, ...described])]
+  return [...new Set([...matches.filter(item => keysOf(item).includes(text) || nameOf(item).endsWith(` ${text}`)), ...matches, ...described])]
 }

@@ -1,5 +1,6 @@
 import { isOperatorName } from '../words/names.js'
 import { byName } from '../words/numbers.js'
+import { hasFault, remembered, sortedMachines } from './machines.js'
 
 /** @param {VMStatus} machine */
 export const tagsOf = machine => machine.machine.definition.tags ?? []
@@ -9,6 +10,19 @@ export const tagsOf = machine => machine.machine.definition.tags ?? []
  * @param {VMStatus[]} machines
  */
 export const allTags = machines => [...new Set(machines.flatMap(tagsOf))].sort(byName)
+
+/** @typedef {{ tag: string, vms: VMStatus[], faults: number }} TagGroup tag: empty for the VMs without a tag; faults: how many VMs have one */
+
+/**
+ * The VMs of each tag, sorted by name. The VMs without a tag come last.
+ * @type {(cluster: Cluster) => TagGroup[]}
+ */
+export const tagGroups = remembered(sortedMachines, machines => {
+  /** @type {Map<string, VMStatus[]>} */
+  const groups = new Map([...allTags(machines), ''].map(tag => [tag, []]))
+  for (const machine of machines) for (const tag of tagsOf(machine).length ? tagsOf(machine) : ['']) groups.get(tag)?.push(machine)
+  return [...groups].flatMap(([tag, vms]) => vms.length ? { tag, vms, faults: vms.filter(hasFault).length } : [])
+})
 
 /**
  * Tags as somebody types them: with blanks or commas between them, in any case.

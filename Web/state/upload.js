@@ -38,11 +38,14 @@ export function uploadAsTask(file, retryPage) {
  * @param {File} file
  * @param {{ name: string, volume?: string }} image
  * @param {string} retryPage
- * @returns {Promise<boolean>} whether the image was added
+ * @returns {Promise<string | undefined>} the identifier of the image; undefined if it was not added
  */
 export async function uploadImage(file, image, retryPage) {
   const path = await uploadAsTask(file, retryPage)
-  return Boolean(path && await order(`Adding the image ${image.name}`, 'POST', route('images'), { ...image, path }, { again: retryPage }))
+  if (!path) return undefined
+  const result = await order(`Adding the image ${image.name}`, 'POST', route('images'), { ...image, path }, { again: retryPage })
+  // The result is the image, or its task.
+  return result?.name ?? result?.subject
 }
 
 /**

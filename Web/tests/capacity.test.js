@@ -5,16 +5,12 @@ import { ahead } from '../words/times.js'
 // What these modules look for in a browser when they are loaded.
 Object.assign(globalThis, { React: {}, addEventListener: () => {} })
 const { pieces } = await import('../parts/curve.js')
-const { aboutCapacity } = await import('../state/capacity.js')
 
-test('What is full soon is complained about, and no more is said than is known', () => {
+test('A forecast is no more precise than its distance allows', () => {
   const now = Date.parse('2026-12-01T12:00:00Z')
   const after = days => new Date(now + days * 864e5).toISOString()
   assert.deepEqual([.2, 1, 12, 20, 59, 90].map(days => ahead(after(days), now)),
     ['today', 'in 1 day', 'in 12 days', 'in 3 weeks', 'in 8 weeks', 'in 3 months'])
-  const said = aboutCapacity([{ volume: 'csv1', fullAt: after(20) }, { fullAt: after(40) }, { volume: 'csv2', fullAt: after(300) }], now)
-  assert.deepEqual(said.map(({ what }) => what), ['csv1 will be full in 3 weeks at the current growth rate.', 'Host memory will be full in 6 weeks at the current growth rate.'])
-  assert.equal(said[0].to, '#/storage/csv1')
 })
 
 test('A curve has gaps where nothing was measured', () => {

@@ -18,7 +18,7 @@ test('Every command that a node recommends has an action, or a reason why it has
 
 test('Every action of the table has a page and a label in the console', () => {
   const pages = read('views/pages.js')
-  const sources = ['actions', 'views', 'wizards', 'parts', 'frame']
+  const sources = ['actions', 'dialogs', 'views', 'wizards', 'parts', 'frame']
     .flatMap(directory => readdirSync(new URL(`../${directory}`, import.meta.url)).map(file => read(`${directory}/${file}`))).join()
   for (const [, label, page] of commandActions) {
     const [place, , part] = page.split(/[/?]/)

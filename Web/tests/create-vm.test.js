@@ -4,7 +4,7 @@ import { cloudInitProblem, emptyCloudInit } from '../state/cloud-init.js'
 import { driverNote, entryForUpload, guestSystems, withDefaults, withEntry } from '../state/guest-systems.js'
 import { definitionOf } from '../state/machine-wish.js'
 import { securityOf } from '../state/secure-boot.js'
-import { isOperatorName, longestImageName, unusedImageName } from '../words/names.js'
+import { nameProblem, unusedImageName } from '../words/names.js'
 import { parseQuantity, sizeText } from '../words/quantities.js'
 
 const environment = { name: 'vm1', hasDrivers: false, hasNetwork: true, freeMiB: 65_536 }
@@ -56,10 +56,10 @@ test('the defaults fit a small host and a host without a network', () => {
 
 test('an upload gets a valid, unused name, and its place in the form', () => {
   const images = []
-  for (const file of [...Array(12).fill(`${'Win11-'.repeat(9)}.ISO`), '名前.iso', '名前.iso']) {
+  for (const file of [...Array(12).fill(`${'Win11-'.repeat(30)}.ISO`), '名前.iso', '名前.iso']) {
     const name = unusedImageName(file, images)
-    assert.ok(isOperatorName(name) && name.length <= longestImageName && !images.some(image => image.name === name), name)
-    images.push({ name })
+    assert.equal(nameProblem(name, images), undefined, name)
+    images.push({ name: `id-${images.length}`, displayName: name })
   }
   assert.deepEqual([entryForUpload('a.ISO', 'a'), entryForUpload('a.qcow2', 'a'), entryForUpload('virtio-win.iso', 'virtio-win')],
     [{ cdrom: 'a' }, { image: 'a' }, {}])

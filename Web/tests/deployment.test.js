@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { bootDevices, effectiveOrder } from '../state/boot-order.js'
-import { addressAfter, cloudInitOf, cloudInitProblem, emptyCloudInit, seedForm, seedRequest } from '../state/cloud-init.js'
+import { addressAfter, cloudInitOf, cloudInitProblem, emptyCloudInit, seedForm, withSeed } from '../state/cloud-init.js'
 import { deploymentForm, requestOf } from '../state/deployment.js'
 
 test('Addresses count up within their network', () => {
@@ -43,8 +43,8 @@ test('A cloud-init edit keeps the other settings, and a template stays a templat
   const cloudInit = { instanceID: 'iid-1', user: 'anna', passwordHash: '$6$a$b', sshKeys: ['a', 'b'], userData: '#!/bin/sh\n', network: 'version: 1\n' }
   const vm = { name: 'web', cloudInit }
   const form = { ...seedForm(vm), user: ' ben ' }
-  assert.deepEqual(seedRequest(form, vm).definition.cloudInit, { ...cloudInit, user: 'ben' })
-  assert.equal(seedRequest({ ...form, isEnabled: false }, vm).definition.cloudInit, undefined)
+  assert.deepEqual(withSeed(form, vm).cloudInit, { ...cloudInit, user: 'ben' })
+  assert.equal(withSeed({ ...form, isEnabled: false }, vm).cloudInit, undefined)
   const basis = { ...vm, isTemplate: true }
-  assert.deepEqual(seedRequest(form, basis), { basis, definition: { ...basis, cloudInit: { ...cloudInit, user: 'ben' } } })
+  assert.deepEqual(withSeed(form, basis), { ...basis, cloudInit: { ...cloudInit, user: 'ben' } })
 })

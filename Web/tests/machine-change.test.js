@@ -1,165 +1,128 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { newAdapter } from '../state/adapters.js'
-import { changed, diskProblem, formOf, isComplete, knownDisks, putBack, settingsOf, timesOf, wantedOf } from '../state/machine-change.js'
+import { withLink } from '../state/adapters.js'
+import {
+  deviceNameProblem, diskSizeProblem, isSameJSON, nextAdapter, nextDisk, reloaded, withDevice, withFirmware, withGuest, withoutDevice,
+} from '../state/machine-change.js'
 import { copyOf } from '../state/machine-wish.js'
-import { freeName } from '../state/machines.js'
-import { differences } from '../words/machine-fields.js'
-import { imageNameOf } from '../words/names.js'
-import { quoted } from '../words/shell.js'
+import { securityOf } from '../state/secure-boot.js'
+import { changeCommand, setArguments } from '../state/set-command.js'
+import { otherSettings, withSetting } from '../state/settings.js'
+import { differences } from '../words/vm-settings.js'
 
 const gib = 2 ** 30
-const definition = {
-  name: 'web1', id: 'A', memoryMiB: 2048, vcpus: 2, cpuModel: 'Nehalem', machineType: 'pc-q35-7.2', firmware: { bios: {} }, vnc: true,
-  onCrash: 'restart', disks: [{ name: 'system', byteCount: 20 * gib }, { name: 'data', byteCount: 5 * gib, port: 3 }],
-  interfaces: [{ name: 'lan', bridge: 'br0', mac: '52:54:00:00:00:01', hasMACFilter: true, addresses: ['192.0.2.10'] }], boot: ['data', 'cdrom'], cdroms: [{ image: 'debian-12' }],
-  description: 'Sells shoes.', tags: ['shop', 'web'],
+const vm = {
+  name: 'web1', displayName: 'WEB1', id: 'A', memoryMiB: 2048, vcpus: 2, cpuModel: 'Nehalem', machineType: 'pc-q35-7.2', firmware: { bios: {} }, vnc: true,
+  onCrash: 'restart', disks: [{ name: 'system', byteCount: 20 * gib, bus: 'sata', iopsLimit: 500 }, { name: 'data', byteCount: 5 * gib, port: 3 }],
+  interfaces: [{ name: 'lan', bridge: '', network: 'office', vlans: ['10'], mac: '52:54:00:00:00:01', hasMACFilter: true, addresses: ['192.0.2.10'] }],
+  boot: ['data', 'cdrom'], cdroms: [{ image: 'debian-12' }], description: 'Sells shoes.', tags: ['shop', 'web'],
 }
-const setting = (key, type, more) => ({ key, property: key, label: key, type, isSettable: true, ...more })
+const windows = { ...vm, guest: 'windows', firmware: { uefi: {} }, secureBootKeys: '2023' }
+
+const setting = (key, type, property = key, more = {}) => ({ key, property, label: key, type, isSettable: true, ...more })
 const table = {
   vm: [
-    setting('guest', 'choice', { removalWord: 'none' }), setting('cpuFeatures', 'word', { isList: true, removalWord: 'none' }),
-    setting('firmware', 'choice'), setting('backupFreeze', 'boolean', { property: 'freezesForBackup', defaultValue: 'true', absentValue: 'true' }),
+    setting('name', 'text'), setting('description', 'prose'), setting('tags', 'word'), setting('memory', 'size', 'memoryMiB'),
+    setting('minMemory', 'size', 'minMemoryMiB'), setting('guest', 'choice'), setting('firmware', 'choice'), setting('cdrom', 'word', 'cdroms'),
+    setting('boot', 'word'), setting('needsBackup', 'boolean', 'needsBackup', { absentValue: 'true' }), setting('secureBoot', 'boolean'),
+    setting('tpm', 'boolean'), setting('secureBootKeys', 'choice'), setting('hugePages', 'boolean', 'hasHugePages', { absentValue: 'false' }),
   ],
-  disk: [], adapter: [setting('queues', 'integer', { defaultValue: '1', absentValue: '1' })],
+  disk: [setting('bus', 'choice', 'bus', { absentValue: 'virtio' }), setting('iops', 'integer', 'iopsLimit'), setting('bandwidth', 'rate', 'bytesPerSecondLimit')],
+  adapter: [
+    setting('vlans', 'word'), setting('rate', 'rate', 'bitsPerSecondLimit'), setting('macFilter', 'boolean', 'hasMACFilter', { absentValue: 'false' }),
+    setting('addresses', 'text', 'addresses', { removalWord: 'any' }),
+  ],
 }
-const machine = (more, state = 'running') => ({ state, machine: { definition, detached: [{ name: 'old', byteCount: gib }] }, ...more })
+const argumentsFor = (after, before = vm) => setArguments(table, before, after)
 
-test('A form that nobody touched asks for what is there', () => {
-  const form = formOf(machine())
-  assert.deepEqual(changed(form, definition), definition)
-  assert.deepEqual(settingsOf(form, definition), [])
+test('An unchanged definition has no command and no pending changes', () => {
+  assert.deepEqual([changeCommand(table, vm, { ...vm }), differences(vm, { ...vm })], ['', []])
+  assert.ok(isSameJSON({ a: [{ x: 1, y: 2 }], b: undefined }, { a: [{ y: 2, x: 1 }] }))
+  assert.ok(!isSameJSON({ boot: ['a', 'b'] }, { boot: ['b', 'a'] }))
 })
 
-test('What waits for the next start is what a form begins with', () => {
-  const planned = { ...definition, memoryMiB: 4096 }
-  assert.equal(formOf(machine({ planned })).memory, 4)
-  assert.equal(wantedOf(machine({ planned })), planned)
+test('The command has sizes, lists and text in the syntax of the CLI', () => {
+  const next = { ...vm, memoryMiB: 4608, minMemoryMiB: 1024, description: "Anna's shop", tags: undefined, cdroms: [{}], needsBackup: false }
+  assert.deepEqual(argumentsFor(next), ["description='Anna'\\''s shop'", 'tags=none', 'memory=4608MiB', 'minMemory=1GiB', 'cdrom=empty', 'needsBackup=no'])
+  assert.equal(changeCommand(table, vm, { ...vm, name: 'Web 2', displayName: undefined }), "apus vm rename web1 'Web 2'")
+  assert.equal(changeCommand(table, vm, { ...vm, displayName: undefined }), 'apus vm rename web1 web1')
 })
 
-test('A change is the definition with it, and the same words in a shell', () => {
-  const form = formOf(machine())
-  const wish = {
-    ...form, memory: 4.5, vnc: false, disks: [{ ...form.disks[0], size: 40 }, { name: 'logs', size: 1 }],
-    interfaces: [{ ...form.interfaces[0], isFiltered: false }, { ...newAdapter('backup', 'br1'), addresses: '2001:db8::/64' }], drives: [{ image: '' }],
-  }
-  const next = changed(wish, definition)
-  assert.deepEqual(next.disks, [{ name: 'system', byteCount: 40 * gib }, { name: 'logs', byteCount: gib }])
-  assert.deepEqual(next.boot, ['cdrom'], 'Nothing boots from a disk that is taken out.')
-  assert.equal(next.interfaces[0].mac, '52:54:00:00:00:01')
-  assert.match(next.interfaces[1].mac, /^52:54(:[0-9a-f]{2}){4}$/)
-  assert.deepEqual(settingsOf(wish, definition),
-    ['memory=4608MiB', 'disk.system=40GiB', 'disk.logs=1GiB', 'disk.data=none', 'network.backup=br1', 'macFilter.lan=no', 'addresses.backup=2001:db8::/64', 'cdrom=empty', 'vnc=no'])
-  assert.deepEqual(differences(definition, next).map(({ what, is, becomes }) => `${what}: ${becomes}, now ${is}`).slice(0, 3),
-    ['Memory: 4,608 MiB, now 2 GiB', 'Disk system: 40 GiB, now 20 GiB', 'Disk logs: 1 GiB, now none'])
+test('A disk grows, and gets and loses limits', () => {
+  const next = withDevice(vm, 'disks', 0, { ...vm.disks[0], byteCount: 40 * gib, iopsLimit: undefined, bytesPerSecondLimit: 50 * 2 ** 20 })
+  assert.deepEqual(argumentsFor(next), ['disk.system=40GiB', 'iops.system=none', 'bandwidth.system=50MiB/s'])
+  assert.equal(next.disks[1], vm.disks[1])
+  assert.deepEqual([10, 20].map(size => diskSizeProblem({ byteCount: size * gib }, vm.disks[0])), ['The disk has 20 GiB and cannot shrink.', undefined])
+  assert.equal(diskSizeProblem({ byteCount: 0 }), 'Enter a size.')
 })
 
-test('Tags are words in any case; nothing said is no field', () => {
-  const next = changed({ ...formOf(machine()), description: ' ', tags: 'Shop,  24x7 shop' }, definition)
-  assert.deepEqual([next.description, next.tags], [undefined, ['shop', '24x7']])
-  assert.deepEqual(settingsOf({ ...formOf(machine()), description: 'Sells it.', tags: '' }, definition), ["description='Sells it.'", 'tags=none'])
-  assert.equal(isComplete({ ...formOf(machine()), tags: 'the_shop' }, []), false)
+test('A new disk has the bus of the first disk, and avoids the names of detached disks', () => {
+  const disk = nextDisk(vm, [{ name: 'data1' }])
+  assert.deepEqual([disk.name, disk.bus], ['data2', 'sata'])
+  assert.deepEqual(argumentsFor(withDevice(vm, 'disks', 2, disk)), ['disk.data2=20GiB'])
+  assert.deepEqual(argumentsFor(withDevice(vm, 'disks', 2, { ...disk, isThin: true, bus: undefined })), ['disk.data2=20GiB,thin', 'bus.data2=virtio'])
+  assert.deepEqual(['', 'data', 'logs'].map(name => deviceNameProblem(name, vm.disks)), ['Enter a name.', 'This name is already in use.', undefined])
 })
 
-test('Without drives there is nothing to boot from in them', () => {
-  const next = changed({ ...formOf(machine()), drives: [], disks: [] }, definition)
-  assert.equal(next.cdroms, undefined)
-  assert.equal(next.boot, undefined)
+test('A removed device leaves the boot order', () => {
+  const next = withoutDevice(vm, 'disks', 1)
+  assert.deepEqual(argumentsFor(next), ['boot=cdrom', 'disk.data=none'])
+  const { cdroms, boot } = withoutDevice(next, 'cdroms', 0)
+  assert.deepEqual([cdroms, boot, withoutDevice(vm, 'interfaces', 0).interfaces], [undefined, undefined, []])
 })
 
-test('A disk only grows, and a name is taken as long as something is on its disk', () => {
-  const known = knownDisks(machine())
-  const problem = disk => diskProblem(disk, [disk], known)
-  assert.equal(problem({ name: 'system', size: 10, isKept: true }), 'The disk has 20 GiB and cannot shrink.')
-  assert.equal(problem({ name: 'system', size: 20, isKept: true }), undefined)
-  assert.equal(problem({ name: 'old', size: 20 }), 'This name is already in use.')
-  assert.equal(problem({ name: 'new', size: 20 }), undefined)
-  assert.equal(isComplete({ ...formOf(machine()), disks: [{ name: 'new', size: 0 }] }, known), false)
+test('An adapter on a bridge has no tagged VLANs, and a new adapter has the MAC filter', () => {
+  const moved = { ...withLink(vm.interfaces[0], 'br0'), addresses: undefined, bitsPerSecondLimit: 1e8 }
+  assert.deepEqual(argumentsFor(withDevice(vm, 'interfaces', 0, moved)), ['network.lan=br0', 'vlans.lan=none', 'rate.lan=100Mbit/s', 'addresses.lan=any'])
+  const added = nextAdapter(vm, 'network:dmz')
+  assert.match(added.mac, /^52:54(:[0-9a-f]{2}){4}$/)
+  assert.deepEqual(argumentsFor(withDevice(vm, 'interfaces', 1, added)), ['network.net1=network:dmz'])
+  assert.deepEqual(argumentsFor(withDevice(vm, 'interfaces', 1, { ...added, hasMACFilter: false })), ['network.net1=network:dmz', 'macFilter.net1=no'])
 })
 
-test('A disk comes back to its place', () => {
-  const known = knownDisks(machine())
-  const names = disks => disks.map(disk => disk.name)
-  assert.deepEqual(names(putBack(known[0], [known[1], { name: 'new', size: 1 }], known)), ['system', 'data', 'new'])
-  assert.deepEqual(names(putBack(known[2], known.slice(0, 2), known)), ['system', 'data', 'old'])
+test('Other firmware resets Secure Boot and the TPM, and the previous firmware restores them', () => {
+  const basis = { ...windows, tpm: false }
+  const bios = withFirmware(basis, 'bios', basis)
+  assert.deepEqual([bios.tpm, bios.secureBootKeys, argumentsFor(bios, basis)], [undefined, undefined, ['firmware=bios']])
+  assert.ok(isSameJSON(withFirmware(bios, 'uefi', basis), basis))
+  assert.deepEqual(argumentsFor({ ...windows, secureBoot: false, secureBootKeys: undefined }, windows), ['secureBoot=no'])
 })
 
-test('Only a machine that runs has something to wait for', () => {
-  const form = formOf(machine())
-  assert.deepEqual(timesOf(machine({}, 'stopped'), form), {})
-  assert.equal(timesOf(machine(), form).drives, 'Applies immediately.')
-  assert.equal(timesOf(machine(), { ...form, drives: [] }).drives, 'Applies at the next start.')
+test('Another guest type keeps Secure Boot and the TPM', () => {
+  const linux = withGuest(windows, undefined, windows)
+  assert.deepEqual(securityOf(linux), { secureBoot: true, tpm: true })
+  assert.deepEqual(argumentsFor(linux, windows), ['guest=none', 'secureBoot=yes', 'tpm=yes'])
+  assert.ok(isSameJSON(withGuest(linux, 'windows', windows), windows))
 })
 
-test('A copy is another machine to its guest, with a name that is free', () => {
-  const machines = new Map([['web1-copy', {}], ['web1-copy-2', {}]])
-  const copy = copyOf(definition, freeName('web1-copy', { machines }))
-  assert.equal(copy.name, 'web1-copy-3')
-  assert.notEqual(copy.id, definition.id)
-  assert.notEqual(copy.interfaces[0].mac, definition.interfaces[0].mac)
-  assert.equal(copy.interfaces[0].addresses, undefined, 'The node derives the IP filter of a clone.')
-  assert.deepEqual({ ...copy, name: 'web1', id: 'A', interfaces: definition.interfaces }, definition)
+test('A setting without a dialog is edited and compared by its description', () => {
+  const [hugePages, ...others] = otherSettings(table, 'vm')
+  assert.deepEqual([hugePages.key, others], ['hugePages', []])
+  const next = withSetting(vm, hugePages, 'true')
+  assert.deepEqual(argumentsFor(next), ['hugePages=yes'])
+  assert.deepEqual(differences(vm, next, { table }), [{ what: 'Other settings', is: 'Defaults', becomes: 'hugePages: Yes' }])
+  assert.ok(isSameJSON(withSetting(next, hugePages, 'false'), vm))
 })
 
-test('Secure Boot and the TPM change separately, and disabling Secure Boot removes its keys from the request', () => {
-  const windows = { ...definition, guest: 'windows', firmware: { uefi: {} }, secureBootKeys: '2023' }
-  const form = formOf({ machine: { definition: windows } })
-  assert.deepEqual([form.secureBoot, form.tpm, settingsOf(form, windows)], [true, true, []])
-  const next = changed({ ...form, secureBoot: false }, windows)
-  assert.deepEqual([next.secureBoot, next.tpm, next.secureBootKeys], [false, undefined, undefined])
-  assert.deepEqual(settingsOf({ ...form, secureBoot: false }, windows), ['secureBoot=no'])
-  const linux = { ...definition, firmware: { uefi: {} } }
-  assert.deepEqual(settingsOf({ ...formOf({ machine: { definition: linux } }), tpm: true }, linux), ['tpm=yes'])
+test('Pending changes name only the values that differ', () => {
+  const later = { ...withoutDevice(vm, 'cdroms', 0), boot: vm.boot, memoryMiB: 4608, cpuModel: 'EPYC', pciDevices: ['gpu'], cloudInit: { sshKeys: [] } }
+  assert.deepEqual(differences(vm, later).map(({ what, is, becomes }) => `${what}: ${becomes}, currently ${is}`), [
+    'Memory: 4,608 MiB, currently 2 GiB', 'Processors: Model EPYC, currently Model Nehalem', 'PCI device 1: gpu, currently absent',
+    'Boot order: Disk data, Disk system, currently Disk data, CD-ROM, Disk system', 'CD-ROM drive 1: Removed, currently debian-12',
+    'cloud-init: New settings, currently absent',
+  ])
 })
 
-test('Newer keys for Secure Boot are offered where they are missing, until somebody has agreed', () => {
-  const old = { ...definition, guest: 'windows', firmware: { uefi: {} } }
-  const form = formOf(machine({ machine: { definition: old } }))
-  assert.equal(form.hasNewKeys, false)
-  assert.equal(changed(form, old).secureBootKeys, undefined)
-  const agreed = changed({ ...form, hasNewKeys: true }, old)
-  assert.deepEqual(settingsOf({ ...form, hasNewKeys: true }, old), ['secureBootKeys=2023'])
-  assert.equal(formOf(machine({ machine: { definition: old }, planned: agreed })).hasNewKeys, undefined)
-  assert.equal(formOf(machine()).hasNewKeys, undefined)
+test('A reloaded dialog stays with its device', () => {
+  const later = withoutDevice(vm, 'disks', 0)
+  assert.deepEqual([0, 1, 2].map(index => reloaded({ editor: 'disk', index, basis: vm }, later)?.index), [undefined, 0, 1])
+  assert.equal(reloaded({ editor: 'memory', index: 0, basis: vm, draft: vm }, later).draft, undefined)
 })
 
-test('The settings that the node describes are changed by their type', () => {
-  const settings = { guest: 'windows', cpuFeatures: 'aes, pcid', firmware: 'uefi', backupFreeze: 'false', 'queues.lan': '4' }
-  const form = { ...formOf(machine()), settings, secureBoot: true, tpm: false }
-  const next = changed(form, definition, table)
-  assert.deepEqual([next.guest, next.cpuFeatures, next.firmware, next.freezesForBackup, next.interfaces[0].queues, next.tpm],
-    ['windows', ['aes', 'pcid'], { uefi: {} }, false, 4, false])
-  assert.deepEqual(settingsOf(form, definition, table),
-    ['guest=windows', 'cpuFeatures=aes,pcid', 'firmware=uefi', 'backupFreeze=false', 'queues.lan=4', 'tpm=no'])
-  assert.ok(differences(definition, next, table).some(({ what, becomes }) => what === 'guest' && becomes === 'Windows'))
-  const back = { ...formOf(machine({ planned: next })), settings: { guest: '', firmware: 'bios', backupFreeze: 'true' } }
-  assert.deepEqual(settingsOf(back, next, table), ['guest=none', 'firmware=bios', 'backupFreeze=true'])
-  const { tpm, freezesForBackup } = changed(back, next, table)
-  assert.deepEqual([tpm, freezesForBackup], [undefined, undefined], 'A default is sent as an absent field.')
-})
-
-test('An image is called after its file', () => {
-  assert.equal(imageNameOf('/srv/debian-12.8.0-amd64-netinst.iso'), 'debian-12-8-0-amd64-netinst')
-  assert.equal(imageNameOf('/srv/Windows Server 2025.VHDX'), 'windows-server-2025')
-  assert.equal(imageNameOf('/srv/a-very-long-name-of-an-image--that-ends.img.xz'), 'a-very-long-name-of-an-image')
-  assert.equal(quoted('/srv/it\'s here.iso'), "'/srv/it'\\''s here.iso'")
-})
-
-test('Editing and cloning a VM preserve freezesForBackup', () => {
-  const unfrozen = { ...definition, freezesForBackup: false }
-  assert.equal(changed({ ...formOf(machine()), vcpus: 4 }, unfrozen).freezesForBackup, false)
-  assert.equal(copyOf(unfrozen, 'web2').freezesForBackup, false)
-})
-
-test('A form changes buses and models, and changes them back to virtio', () => {
-  const basis = { ...definition, interfaces: [{ ...definition.interfaces[0], queues: 2 }] }
-  const form = formOf(machine())
-  const edited = { ...form, disks: [{ ...form.disks[0], bus: 'sata' }, form.disks[1]], interfaces: [{ ...form.interfaces[0], model: 'e1000e' }] }
-  assert.deepEqual(settingsOf(edited, basis, table), ['bus.system=sata', 'model.lan=e1000e', 'queues.lan=1'])
-  assert.match(timesOf(machine(), edited).disks, /Changing a bus/)
-  const planned = changed(edited, basis)
-  assert.deepEqual(differences(basis, planned).map(({ what }) => what), ['Disk system', 'Adapter lan'])
-  assert.deepEqual(settingsOf(formOf(machine({ planned })), planned), [])
-  assert.deepEqual(settingsOf(form, planned), ['bus.system=virtio', 'model.lan=virtio'])
-  assert.deepEqual(settingsOf({ ...edited, disks: [...edited.disks, { name: 'logs', size: 1 }] }, planned), ['disk.logs=1GiB', 'bus.logs=virtio'])
+test('A clone keeps all settings, but not the name, the UUID or the addresses', () => {
+  const copy = copyOf({ ...vm, freezesForBackup: false }, 'WEB1-copy')
+  assert.deepEqual([copy.name, copy.displayName, copy.freezesForBackup, copy.interfaces[0].addresses], ['WEB1-copy', undefined, false, undefined])
+  assert.notEqual(copy.id, vm.id)
+  assert.notEqual(copy.interfaces[0].mac, vm.interfaces[0].mac)
+  assert.deepEqual([copy.disks, copy.boot, copy.tags], [vm.disks, vm.boot, vm.tags])
 })

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { axisTop, timeTicks } from '../state/axes.js'
 import { planSummary, withoutPlan } from '../state/backup-summary.js'
-import { changed, formOf, settingsOf } from '../state/machine-change.js'
 import { guestAddresses } from '../state/machines.js'
 import { readinessLabel } from '../words/policy.js'
 
@@ -11,15 +10,6 @@ const definition = {
   name: 'web', memoryMiB: 1024, vcpus: 1, firmware: { bios: {} }, onCrash: 'stop',
   disks: [{ name: 'root', byteCount: 2 ** 30, iopsLimit: 500, bytesPerSecondLimit: 50 * 2 ** 20 }], interfaces: [{ name: 'lan', bridge: 'br0', mac }],
 }
-
-test('The edit form keeps, sets and removes limits', () => {
-  const form = formOf({ machine: { definition } })
-  assert.deepEqual(settingsOf(form, definition), [])
-  const edited = { ...form, limits: { ...form.limits, 'iops.root': '', 'rate.lan': '100' } }
-  assert.deepEqual(changed(edited, definition).disks, [{ name: 'root', byteCount: 2 ** 30, bytesPerSecondLimit: 50 * 2 ** 20 }])
-  assert.equal(changed(edited, definition).interfaces[0].bitsPerSecondLimit, 1e8)
-  assert.deepEqual(settingsOf(edited, definition), ['iops.root=none', 'rate.lan=100Mbit/s'])
-})
 
 test('The VM list shows only the addresses of the VM adapters', () => {
   const guest = { interfaces: [{ name: 'docker0', addresses: ['172.17.0.1/16'] }, { name: 'eth0', mac, addresses: ['192.0.2.7/24'] }] }

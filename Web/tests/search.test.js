@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { nameOf } from '../state/machines.js'
-import { addressesOf, matchesAction, matchesLabel, search } from '../state/search.js'
+import { addressesOf, matchesAction, matchesLabel, search, searchNameOf } from '../state/search.js'
 
 test('Actions match by label or synonym, in any order of the terms', () => {
   const labels = ['Start', 'Restart…', 'Shut down…', 'Power off…', 'Drain…']
@@ -34,6 +34,16 @@ test('Common terms find actions and pages', () => {
     upload: ['Add image…', 'Images'], iso: ['Add image…', 'Images'], image: ['Add image…', 'Images'],
   }
   for (const [text, expected] of Object.entries(cases)) assert.deepEqual(labels.filter(label => matchesLabel(text, label)), expected, text)
+})
+
+test('Actions match a VM by its typed name, and by the terms of other products', () => {
+  const name = searchNameOf({ machine: { definition: { name: 'win11-pc01', displayName: 'WIN11 PC01' } } })
+  const labels = ['Change ISO…', 'Rename…', 'Edit memory…', 'Edit disk system…', 'Add disk…', 'Restart…']
+  const cases = {
+    'mount iso win11': ['Change ISO…'], 'rename win11': ['Rename…'], 'eject win11-pc01': ['Change ISO…'], 'ram pc01': ['Edit memory…'],
+    'grow disk win11': ['Edit disk system…'], 'mount iso web': [],
+  }
+  for (const [text, expected] of Object.entries(cases)) assert.deepEqual(labels.filter(label => matchesAction(text.split(' '), name, label)), expected, text)
 })
 
 test('Matches in a description follow the matches in a name', () => {

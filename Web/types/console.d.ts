@@ -39,12 +39,13 @@ interface State {
   connection: Connection
   orders: Order[]
   question?: Question & { answer: (text: string | undefined) => void }
+  vmEdit?: VMEdit
 }
 
 type Tone = 'good' | 'warning' | 'bad' | 'unknown' | 'moving' | 'quiet'
 
 /** How something is, for eyes and ears: a sign, its colour, a word. */
-interface Condition { sign: string, tone: Tone, word: string }
+interface Condition { sign: string, tone: Tone, word: string, ageSeconds?: number }  // ageSeconds: the time since the last report, if it is overdue
 
 /** Something that can be done with what is shown. */
 interface Action {
@@ -54,6 +55,41 @@ interface Action {
   run?: () => void
   reason?: string  // why it cannot be done now
   isDangerous?: boolean
+}
+
+/** Related actions. A folded group shows its actions after a click on its title. */
+type ActionGroup = Action[] & { title?: string, isFolded?: boolean }
+
+/** The dialogs that change a VM. */
+type EditorName = 'memory' | 'processors' | 'disk' | 'drive' | 'adapter' | 'pciDevice' | 'usbDevice' | 'firmware' | 'boot' | 'display' | 'chipset'
+  | 'name' | 'notes' | 'guest' | 'recovery' | 'backup' | 'qemuUpdates' | 'other'
+
+/** An open dialog of a VM. */
+interface VMEdit {
+  editor: EditorName
+  index: number  // the position of the device in its list; the length of the list for a new device
+  basis: VMDefinition  // the definition when the dialog was opened
+  draft?: VMDefinition  // the input of a reopened dialog
+  problem?: string  // the error of a reopened dialog
+}
+
+interface EditorProps {
+  draft: VMDefinition  // the definition with the input so far
+  basis: VMDefinition
+  vm: VMStatus
+  index: number
+  table?: VMSettingTable
+  set: (part: Partial<VMDefinition>) => void
+}
+
+/** The content of a dialog that changes one device or one group of options. */
+interface Editor {
+  title(props: Pick<EditorProps, 'basis' | 'index'>): string
+  button?: string  // the label of the Save button
+  Fields: Component<EditorProps>
+  start?(props: Pick<EditorProps, 'basis' | 'vm' | 'index'>): VMDefinition  // the first draft, if it has a new device
+  isValid?(props: Omit<EditorProps, 'set'>): boolean
+  timing?(props: Omit<EditorProps, 'set'>): string  // when the change applies to a running VM
 }
 
 /** The actions that messages and warnings offer. */

@@ -1,6 +1,7 @@
 import { h, together } from '../parts/element.js'
 import { ConditionSign, Sign } from '../parts/sign.js'
 import { Spark } from '../parts/spark.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { isOn, machinesByOwner, memoryOf, movesUnderWay } from '../state/machines.js'
 import { impactOf } from '../state/protection.js'
@@ -76,8 +77,8 @@ function Rack({ node, machines, arriving, total, isAbsent }) {
 /** @param {VMStatus} machine @param {string} className */
 function blockOf(machine, className) {
   const { name, memoryMiB } = machine.machine.definition
-  const title = `${name}, ${mebibytes(memoryMiB)}${{ 'is-leaving': ', outgoing migration', 'is-arriving': ', incoming migration' }[className] ?? ''}`
-  return { label: name, title, memoryMiB, href: pageOf('machines', name), className }
+  const title = `${vmLabel(name)}, ${mebibytes(memoryMiB)}${{ 'is-leaving': ', outgoing migration', 'is-arriving': ', incoming migration' }[className] ?? ''}`
+  return { label: vmLabel(name), title, memoryMiB, href: pageOf('machines', name), className }
 }
 
 /** @param {{ status: ClusterStatusReport }} props */

@@ -3,9 +3,10 @@ import { Page } from '../frame/page.js'
 import { h } from '../parts/element.js'
 import { Heading } from '../parts/heading.js'
 import { pageOf } from '../state/address.js'
-import { ordersUnderWay } from '../state/machines.js'
+import { isLoaded } from '../state/cluster.js'
+import { displayNameOf, ordersUnderWay } from '../state/machines.js'
 import { useCluster, useStore } from '../state/store.js'
-import { machineCondition } from '../words/conditions.js'
+import { conditionText, machineCondition } from '../words/conditions.js'
 import { Missing } from './missing.js'
 
 /**
@@ -16,13 +17,14 @@ export function ConsolePage({ name, note, tools, children }) {
   const cluster = useCluster()
   const session = useStore(state => state.session)
   const machine = cluster.machines.get(name)
-  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !cluster.status })
+  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !isLoaded(cluster, 'machines') })
   const is = machineCondition(machine, ordersUnderWay(cluster).get(name))
-  const [, ...actions] = machineActions([machine], session)
+  const title = displayNameOf(machine)
+  const actions = machineActions([machine], session).filter(group => group.title !== 'Console')
   return h(Page, {
-    title: name, note: `${is.word} on ${machine.owner}`, isFull: true,
-    actions: [[{ label: `Back to ${name}`, to: pageOf('machines', name) }], ...actions],
+    title, note: `${conditionText(is)} on ${machine.owner}`, isFull: true,
+    actions: [[{ label: `Back to ${title}`, to: pageOf('machines', name) }], ...actions],
   },
-    h(Heading, { title: name, is, note }, tools),
+    h(Heading, { title, is, note }, tools),
     children)
 }

@@ -1,96 +1,117 @@
-import { Bar } from '../parts/bar.js'
 import { h, together } from '../parts/element.js'
-import { ConditionText } from '../parts/sign.js'
+import { useNow } from '../parts/now.js'
+import { ConditionText, Sign } from '../parts/sign.js'
 import { Tags } from '../parts/tags.js'
 import { pageOf } from '../state/address.js'
-import { diskBytes, guestAddresses, machineLoads, memoryOf, movesUnderWay, nameOf, ordersUnderWay } from '../state/machines.js'
+import { diskBytes, displayNameOf, guestAddresses, machineLoads, memoryOf, movesUnderWay, nameOf, ordersUnderWay } from '../state/machines.js'
 import { protectionOf } from '../state/protection.js'
 import { tagsOf } from '../state/tags.js'
 import { machineCondition } from '../words/conditions.js'
 import { bytes, mebibytes, percent } from '../words/numbers.js'
 import { protectionSummary } from '../words/protection.js'
 import { roleText } from '../words/replication.js'
-import { moment } from '../words/times.js'
+import { moment, uptime } from '../words/times.js'
 import { ProtectionCell } from './protection.js'
 
 /**
- * What the table tells about each machine.
- * @param {Cluster} cluster
- * @param {boolean} hasTags whether any machine has some
- * @returns {import('../parts/grid.js').Column<VMStatus>[]}
+ * @typedef {import('../parts/grid.js').Column<VMStatus> & { rank?: number, isEmpty?: boolean }} VMColumn
+ *   rank: an optional column is shown if it fits, the lowest rank first; isEmpty: no VM has a value
  */
-export function machineColumns(cluster, hasTags) {
+
+const pendingNote = 'Pending changes'
+
+/** @param {VMStatus} machine @param {Cluster} cluster */
+const noteOf = (machine, cluster) => movesUnderWay(cluster).get(nameOf(machine))?.step ?? machine.note
+  ?? (machine.planned && pendingNote) ?? (machine.replication && roleText(machine.replication))
+
+/** @param {{ since: string }} props */
+const Uptime = ({ since }) => uptime(useNow(60_000) - Date.parse(since))
+
+/**
+ * All columns of the VM list.
+ * @param {Cluster} cluster
+ * @returns {VMColumn[]}
+ */
+export function machineColumns(cluster) {
+  const all = [...cluster.machines.values()]
   const loads = machineLoads(cluster)
-  const moves = movesUnderWay(cluster)
-  const orders = ordersUnderWay(cluster)
-  /** @param {VMStatus} machine */
-  const conditionOf = machine => machineCondition(machine, orders.get(nameOf(machine)))
-  const hasAddresses = [...cluster.machines.values()].some(machine => guestAddresses(machine).length)
+  const conditionOf = (/** @type {VMStatus} */ machine) => machineCondition(machine, ordersUnderWay(cluster).get(nameOf(machine)))
   const lastBackup = (/** @type {VMStatus} */ machine) => protectionOf(machine, cluster).backup.newestAt ?? ''
-  const hasBackups = [...cluster.machines.values()].some(lastBackup)
-  // On a laptop screen, the optional columns replace Disks and vCPUs, and several of them make the other columns narrow.
-  const isCompact = innerWidth < 1700
-  const optionalCount = [hasAddresses, hasTags, hasBackups].filter(Boolean).length
-  const omitted = isCompact ? ['Disks', 'vCPUs'].slice(0, 1 + optionalCount) : []
-  /** @param {number} usual @param {number} narrow */
-  const width = (usual, narrow) => `${isCompact && optionalCount > 1 ? narrow : usual}rem`
-  /** @type {import('../parts/grid.js').Column<VMStatus>[]} */
-  const columns = [
+  const longestName = all.reduce((length, machine) => Math.max(length, displayNameOf(machine).length), 0)
+  return [
     {
-      title: 'Name', width: width(isCompact ? 9 : 10, 7.5), order: nameOf,
-      cell: machine => h('a', { href: pageOf('machines', nameOf(machine)), tabIndex: -1 }, nameOf(machine)),
+      title: 'Name', width: `${Math.min(Math.max(longestName * .55 + 2, 7), 13)}rem`, order: displayNameOf, cell: machine => h('span.vm-name',
+        h('a', { href: pageOf('machines', nameOf(machine)), tabIndex: -1, title: displayNameOf(machine) }, h('bdi', displayNameOf(machine))),
+        machine.planned && h('span', { title: `${pendingNote}: they apply at the next start.` }, h(Sign, { name: 'pending', tone: 'moving', word: pendingNote }))),
     },
     {
-      title: 'State', width: width(8, 6.5), order: machine => conditionOf(machine).word,
+      title: 'State', width: all.some(machine => machine.ageSeconds !== undefined) ? '12rem' : '7.5rem', order: machine => conditionOf(machine).word,
       cell: machine => h(ConditionText, { is: conditionOf(machine) }),
     },
     {
-      title: 'Owner', width: width(5.5, 4.5), order: machine => machine.owner ?? '', cell: machine => {
-        const to = moves.get(nameOf(machine))?.node
+      title: 'Owner', width: '4.5rem', order: machine => machine.owner ?? '', cell: machine => {
+        const to = movesUnderWay(cluster).get(nameOf(machine))?.node
         return together(machine.owner, to && h('span.moving', ` → ${to}`))
       },
     },
     {
-      title: 'Protection', width: width(9, 8.25), className: 'less', order: machine => protectionSummary(protectionOf(machine, cluster)).word,
+      title: 'Protection', width: '8.25rem', className: 'less', order: machine => protectionSummary(protectionOf(machine, cluster)).word,
       cell: machine => h(ProtectionCell, { protection: protectionOf(machine, cluster) }),
     },
+    { title: 'Memory', width: '4.25rem', className: 'number', order: machine => memoryOf([machine]), cell: machine => mebibytes(memoryOf([machine])) },
     {
-      title: 'Memory', width: width(5, 4.25), className: 'number', order: machine => memoryOf([machine]),
-      cell: machine => mebibytes(memoryOf([machine])),
-    },
-    {
-      title: 'vCPUs', width: '3.75rem', className: 'number less', order: machine => machine.machine.definition.vcpus,
+      title: 'vCPUs', rank: 7, width: '3.5rem', className: 'number less', order: machine => machine.machine.definition.vcpus,
       cell: machine => machine.machine.definition.vcpus,
     },
     {
-      title: 'CPU', width: width(isCompact ? 3.75 : 7, 3.125), className: isCompact ? 'number less' : 'less',
-      order: machine => loads.get(nameOf(machine))?.cpu ?? -1, cell: machine => {
+      title: 'CPU', rank: 5, width: '3.25rem', className: 'number less', order: machine => loads.get(nameOf(machine))?.cpu ?? -1, cell: machine => {
         const part = loads.get(nameOf(machine))?.cpu
-        return part !== undefined && together(!isCompact && h(Bar, { part }), percent(part))
+        return part !== undefined && percent(part)
       },
     },
     {
-      title: 'Disks', width: '5rem', className: 'number less', order: diskBytes,
+      title: 'Disk size', rank: 0, width: '4.75rem', className: 'number less', order: diskBytes,
       cell: machine => diskBytes(machine) > 0 && bytes(diskBytes(machine)),
     },
-    ...hasAddresses ? [{
-      title: 'IP address', width: width(7.5, 7), className: 'less', order: (/** @type {VMStatus} */ machine) => guestAddresses(machine)[0] ?? '',
-      cell: (/** @type {VMStatus} */ machine) => h('span', { title: guestAddresses(machine).join(', ') }, guestAddresses(machine)[0]),
-    }] : [],
-    ...hasTags ? [{
-      title: 'Tags', width: width(isCompact ? 6 : 8, 5), className: 'less', order: (/** @type {VMStatus} */ machine) => tagsOf(machine).join(),
-      cell: (/** @type {VMStatus} */ machine) => h(Tags, { tags: tagsOf(machine) }),
-    }] : [],
-    ...hasBackups ? [{
-      title: 'Last backup', width: width(7, 5.5), className: 'less', order: lastBackup,
-      cell: (/** @type {VMStatus} */ machine) => lastBackup(machine) && moment(lastBackup(machine)),
-    }] : [],
     {
-      title: 'Note', className: 'less quiet', cell: machine => {
-        const note = moves.get(nameOf(machine))?.step ?? machine.note ?? (machine.replication && roleText(machine.replication))
-        return h('bdi', { title: note }, note)
-      },
+      title: 'Allocated', rank: 6, width: '4.75rem', className: 'number less', order: machine => machine.space?.allocatedByteCount ?? 0,
+      cell: machine => machine.space && diskBytes(machine) > 0 && bytes(machine.space.allocatedByteCount),
     },
+    {
+      title: 'Uptime', rank: 1, width: '4.25rem', className: 'number less', order: ({ startedAt }) => startedAt ? -Date.parse(startedAt) : -Number.MAX_SAFE_INTEGER,
+      cell: ({ startedAt }) => startedAt && h(Uptime, { since: startedAt }),
+    },
+    {
+      title: 'IP address', rank: 2, isEmpty: !all.some(machine => guestAddresses(machine).length), width: '7rem', className: 'less',
+      order: machine => guestAddresses(machine)[0] ?? '', cell: machine => h('span', { title: guestAddresses(machine).join(', ') }, guestAddresses(machine)[0]),
+    },
+    {
+      title: 'Tags', rank: 4, isEmpty: !all.some(machine => tagsOf(machine).length), width: '5.5rem', className: 'less',
+      order: machine => tagsOf(machine).join(), cell: machine => h(Tags, { tags: tagsOf(machine) }),
+    },
+    {
+      title: 'Last backup', rank: 3, isEmpty: !all.some(lastBackup), width: '5.5rem', className: 'less', order: lastBackup,
+      cell: machine => lastBackup(machine) && moment(lastBackup(machine)),
+    },
+    { title: 'Note', className: 'less quiet', cell: machine => h('bdi', { title: noteOf(machine, cluster) }, noteOf(machine, cluster)) },
   ]
-  return columns.filter(({ title }) => !omitted.includes(title))
+}
+
+/**
+ * A VM as a row of a CSV file.
+ * @param {VMStatus} machine
+ * @param {Cluster} cluster
+ */
+export function machineRecord(machine, cluster) {
+  const { name, vcpus, memoryMiB, description } = machine.machine.definition
+  const protection = protectionOf(machine, cluster)
+  const cpu = machineLoads(cluster).get(name)?.cpu
+  return {
+    Name: displayNameOf(machine), Identifier: name, State: machineCondition(machine).word, Owner: machine.owner,
+    Protection: protectionSummary(protection).word, 'Memory (MiB)': memoryMiB, 'Assigned memory (MiB)': machine.dynamicMemory?.assignedMiB, vCPUs: vcpus,
+    'CPU (%)': cpu === undefined ? undefined : Math.round(cpu * 100), 'Disk size (bytes)': diskBytes(machine),
+    'Provisioned (bytes)': machine.space?.provisionedByteCount, 'Allocated (bytes)': machine.space?.allocatedByteCount, Started: machine.startedAt,
+    'IP addresses': guestAddresses(machine).join(' '), Tags: tagsOf(machine).join(' '), 'Last backup': protection.backup.newestAt,
+    'Pending changes': Boolean(machine.planned), Description: description, Note: noteOf(machine, cluster),
+  }
 }

@@ -3,8 +3,9 @@ import { h, together, useEffect, useState } from '../parts/element.js'
 import { EventList } from '../parts/lists.js'
 import { linked } from '../parts/message.js'
 import { Spark } from '../parts/spark.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { eventsAbout, pageOf } from '../state/address.js'
-import { hadName, isOn, machineLoads, nameOf } from '../state/machines.js'
+import { displayNameOf, hadName, isOn, machineLoads, nameOf } from '../state/machines.js'
 import { hostDevicesOf } from '../state/passthrough.js'
 import { protectionOf } from '../state/protection.js'
 import { machineRefusal, refusal } from '../state/session.js'
@@ -18,7 +19,7 @@ import { roleText } from '../words/replication.js'
 import { DynamicMemory } from './dynamic-memory.js'
 import { FaultTolerance } from './fault-tolerance.js'
 import { Guest } from './guest.js'
-import { System } from './machine-hardware.js'
+import { Space, System } from './machine-system.js'
 import { HostDevices } from './passthrough.js'
 import { ProtectionTable } from './protection.js'
 import { ReadinessResult } from './readiness.js'
@@ -46,6 +47,7 @@ export function MachineSummary({ machine }) {
       h('section',
         h('h2.subhead', 'Availability', mayEdit && h('a', { href: pageOf('machines', name, 'policy') }, 'High availability')),
         h(Availability, { machine, canMove: !hasOneNode(cluster) })),
+      h(Space, { machine }),
       h(FaultTolerance, { machine }),
       h(DynamicMemory, { machine }),
       hostDevicesOf(machine.machine.definition).length > 0 && h(HostDevices, { machine }),
@@ -58,7 +60,7 @@ export function MachineSummary({ machine }) {
 export function RecentEvents({ machine }) {
   const name = nameOf(machine)
   const events = useCluster().events.filter(event => isAbout(event, name) && hadName(machine, event.time)).slice(0, 6)
-  return h('section', h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All events for ${name}`)), h(EventList, { events }))
+  return h('section', h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All events for ${displayNameOf(machine)}`)), h(EventList, { events }))
 }
 
 /**
@@ -117,7 +119,7 @@ const Availability = ({ machine: { machine: { definition }, state, policy, repli
     h('dt', 'Replication'), h('dd', h('a', { href: `${pageOf('replication')}?vm=${definition.name}` }, roleText(replication)))),
   h('dt', 'On crash'), h('dd', afterCrash(definition)),
   canMove && together(h('dt', 'On node drain'), h('dd', drainLabel(policy))),
-  policy?.startAfter && together(h('dt', 'Starts after'), h('dd', listed(policy.startAfter))),
+  policy?.startAfter && together(h('dt', 'Starts after'), h('dd', listed(policy.startAfter.map(vmLabel)))),
   policy?.readiness && together(h('dt', 'Ready when'), h('dd', readinessLabel(policy.readiness))),
   policy?.readiness && state === 'running' && together(
     h('dt', 'Readiness'), h('dd', h(ReadinessResult, { name: definition.name, setting: policy.readiness }))),

@@ -1,4 +1,5 @@
 import { machineActions } from '../actions/machines.js'
+import { changeReason } from '../actions/vm-settings.js'
 import { Page } from '../frame/page.js'
 import { h, together } from '../parts/element.js'
 import { Heading } from '../parts/heading.js'
@@ -6,15 +7,17 @@ import { linked } from '../parts/message.js'
 import { Tabs } from '../parts/tabs.js'
 import { Tags } from '../parts/tags.js'
 import { pageOf } from '../state/address.js'
-import { isTemplate, movesUnderWay, nameOf, ordersUnderWay } from '../state/machines.js'
+import { isLoaded } from '../state/cluster.js'
+import { displayNameOf, isTemplate, movesUnderWay, nameOf, ordersUnderWay } from '../state/machines.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { hasOneNode } from '../state/setup.js'
 import { useCluster, useStore } from '../state/store.js'
-import { machineCondition } from '../words/conditions.js'
+import { ageText, machineCondition } from '../words/conditions.js'
 import { counted, mebibytes } from '../words/numbers.js'
 import { History } from './load-history.js'
 import { BackupList, MachineBackups } from './machine-backups.js'
 import { MachineHardware } from './machine-hardware.js'
+import { MachineOptions } from './machine-options.js'
 import { NextStart, PendingRequests } from './machine-parts.js'
 import { MachineSummary, RecentEvents } from './machine-summary.js'
 import { Missing } from './missing.js'
@@ -30,6 +33,9 @@ import { VMFirewall } from './vm-firewall.js'
  */
 
 /** @type {Tab} */
+const options = { part: 'options', title: 'Options', show: machine => h(MachineOptions, { machine }) }
+
+/** @type {Tab} */
 const snapshots = { part: 'snapshots', title: 'Snapshots', show: machine => h('section', h('h2.subhead', 'Snapshots'), h(Snapshots, { machine })) }
 
 /** @type {Tab} */
@@ -42,6 +48,7 @@ const migrations = { part: 'migrations', title: 'Migrations', show: machine => h
 const vmTabs = [
   { title: 'Summary', show: machine => h(MachineSummary, { machine }) },
   { part: 'hardware', title: 'Hardware', show: machine => h(MachineHardware, { machine }) },
+  options,
   { part: 'firewall', title: 'Firewall', show: machine => h(VMFirewall, { machine }) },
   {
     part: 'usage', title: 'Usage history',
@@ -51,7 +58,7 @@ const vmTabs = [
 ]
 
 /** @type {Tab[]} */
-const templateTabs = [{ title: 'Summary', show: machine => h(TemplateSummary, { machine }) }, snapshots, backups]
+const templateTabs = [{ title: 'Summary', show: machine => h(TemplateSummary, { machine }) }, options, snapshots, backups]
 
 /**
  * The page of a VM or a template.
@@ -62,32 +69,34 @@ export function Machine({ name, part }) {
   const session = useStore(state => state.session)
   const machine = cluster.machines.get(name)
   // The backups of a deleted VM remain.
-  if (!machine && cluster.status && part === 'backups') return h(MachineBackups, { name })
-  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !cluster.status })
+  if (!machine && isLoaded(cluster, 'machines') && part === 'backups') return h(MachineBackups, { name })
+  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !isLoaded(cluster, 'machines') })
   const { definition } = machine.machine
   const tabs = (isTemplate(machine) ? templateTabs : vmTabs)
     .filter(tab => tab === backups ? !session?.seesSomeMachines : tab !== migrations || part === tab.part || !hasOneNode(cluster))
   const tab = tabs.find(tab => tab.part === part) ?? tabs[0]
   const is = machineCondition(machine, ordersUnderWay(cluster).get(name))
   const where = machine.owner && !isTemplate(machine) ? `${is.word} on ${machine.owner}` : is.word
+  const title = displayNameOf(machine)
+  const age = is.ageSeconds === undefined ? '' : ` Its node last reported ${ageText(is.ageSeconds)} ago.`
   const note = movesUnderWay(cluster).get(name)?.step ?? machine.note
   return h(Page, {
-    title: tab.part ? `${name}: ${tab.title}` : name, subject: name, note: where, actions: machineActions([machine], session),
+    title: tab.part ? `${title}: ${tab.title}` : title, subject: title, note: where, actions: machineActions([machine], session),
     shell: `apus vm show ${name}`, help: isTemplate(machine) && !tab.part ? 'template' : undefined,
   },
-    h(Heading, { title: name, is, note: `${where}. ${counted(definition.vcpus, 'vCPU')}, ${mebibytes(definition.memoryMiB)} of memory.` },
+    h(Heading, { title, is, note: `${where}.${age} ${counted(definition.vcpus, 'vCPU')}, ${mebibytes(definition.memoryMiB)} of memory.` },
       isTemplate(machine) && !refusal(session, 'operator')
         && h('a.button.is-primary', { href: pageOf('machines', name, 'deploy') }, 'Deploy VMs…')),
     note && h('p.note', { className: is.tone }, linked(note)),
     (definition.description || definition.tags) && h('p.about',
       definition.description && h('bdi', definition.description), h(Tags, { tags: definition.tags ?? [] })),
     h(Tabs, {
-      label: `Tabs of ${name}`,
+      label: `Tabs of ${title}`,
       tabs: tabs.map(one => ({ title: one.title, to: pageOf('machines', name, ...one.part ? [one.part] : []), isCurrent: one === tab })),
     }),
-    (!tab.part || tab.part === 'hardware') && h('div.pending',
+    [undefined, 'hardware', 'options'].includes(tab.part) && h('div.pending',
       h(PendingRequests, { machine, mayCancel: !machineRefusal(session, 'operator') }),
-      machine.planned && h(NextStart, { now: definition, later: machine.planned })),
+      machine.planned && h(NextStart, { machine, mayDiscard: !changeReason(machine, session) })),
     h('div', { key: definition.id }, tab.show(machine)))
 }
 

@@ -30,7 +30,7 @@ export function NoCluster() {
   const isFree = !membership || membership.state === 'free'
   const reason = refusal(session, 'administrator')
   return h(Page, {
-    title: session?.node ?? 'This node', note: 'Standalone node', shell: 'apus init',
+    title: session?.node ?? 'This node', note: 'Standalone node', shell: 'apus init', help: 'setup',
     actions: [[{ label: 'Connect to iSCSI SAN…', to: pageOf('connect-san'), reason }, validate(session)]],
   },
     h(Heading, { title: `Set up ${session?.node}`, note: isFree ? reason ?? 'Select how you want to use this host.' : membership?.note }),

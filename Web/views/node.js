@@ -5,8 +5,11 @@ import { Heading, heads } from '../parts/heading.js'
 import { ComplaintList, EventList } from '../parts/lists.js'
 import { ConditionText } from '../parts/sign.js'
 import { Spark } from '../parts/spark.js'
-import { eventsAbout, pageOf } from '../state/address.js'
+import { table } from '../parts/table.js'
+import { VMLink } from '../parts/vm-name.js'
+import { eventsAbout } from '../state/address.js'
 import { route } from '../state/calls.js'
+import { isLoaded } from '../state/cluster.js'
 import { complaintsOf } from '../state/complaints.js'
 import { usesNFS } from '../state/disks.js'
 import { isOn, machinesByOwner, memoryOf, nameOf } from '../state/machines.js'
@@ -15,9 +18,10 @@ import { impactOf, problemsOfNode, protectionOf } from '../state/protection.js'
 import { hidesQuorum } from '../state/setup.js'
 import { refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
-import { machineCondition, nodeCondition } from '../words/conditions.js'
+import { conditionText, machineCondition, nodeCondition } from '../words/conditions.js'
 import { bytes, mebibytes, outOf, percent } from '../words/numbers.js'
 import { History } from './load-history.js'
+import { machineRecord } from './machine-columns.js'
 import { Missing } from './missing.js'
 import { Devices } from './node-devices.js'
 import { Draining } from './node-draining.js'
@@ -29,7 +33,7 @@ export function Node({ name }) {
   const cluster = useCluster()
   const session = useStore(state => state.session)
   const node = cluster.nodes.get(name)
-  if (!node) return h(Missing, { what: 'node', name, isLoading: !cluster.status })
+  if (!node) return h(Missing, { what: 'node', name, isLoading: !isLoaded(cluster, 'nodes') })
   const member = cluster.status?.nodes.find(member => member.name === name)
   const is = nodeCondition(node, cluster)
   const isAway = member?.isPresent === false
@@ -38,8 +42,8 @@ export function Node({ name }) {
   const problems = problemsOfNode(name, cluster)
   const drain = [...cluster.tasks.values()].find(task => task.kind === 'drain' && task.subject === name && !task.outcome)
   const events = cluster.events.filter(event => event.node === member?.id)
-  return h(Page, { title: name, note: is.word, actions: nodeActions(node, cluster, session), shell: 'apus node list' },
-    h(Heading, { title: is.word === 'Failed' ? `${name} has failed` : name, is, note: node.problem ?? details(node, hidesQuorum(cluster) ? undefined : member, is) },
+  return h(Page, { title: name, note: conditionText(is), actions: nodeActions(node, cluster, session), shell: 'apus node list' },
+    h(Heading, { title: is.word === 'Failed' ? `${name} has failed` : name, is, note: node.problem ? `${conditionText(is)}. ${node.problem}` : details(node, hidesQuorum(cluster) ? undefined : member, is) },
       drain && h('button.button', { onClick: () => stopDraining(name) }, 'Cancel drain')),
     problems.length > 0 && h('div.attention', h(ComplaintList, { items: complaintsOf(problems) })),
     (!isAway || member?.state === 'isolated') && h('p.note', h(Impact, { impact: impactOf(name, cluster), isOnlyNode: cluster.status?.nodes.length === 1 })),
@@ -52,12 +56,13 @@ export function Node({ name }) {
         member?.state === 'isolated' ? h(Isolation, { name }) : isAway ? h(WhatToDo, { name, awaitsPowerOff }) : h(Load, { name, load: cluster.load.get(name) }),
         node.facts && h(Memory, { facts: node.facts }),
         node.facts && h(Versions, { facts: node.facts }))),
+    !isAway && h('section', h(History, { subject: name, tops: { memory: cluster.load.get(name)?.memoryBytes } })),
     node.facts && h(Devices, { name, facts: node.facts, mayAddVolume: cluster.nodes.size === 1 && !refusal(session, 'administrator') }))
 }
 
 /** @param {NodeStatus} node @param {ClusterMemberLine | undefined} member @param {Condition} is */
 const details = (node, member, is) =>
-  [is.word, node.address, ...member ? [member.isCoordinator && 'coordinator', member.votes ? 'has a vote' : 'has no vote'] : []].filter(Boolean).join(', ')
+  [conditionText(is), node.address, ...member ? [member.isCoordinator && 'coordinator', member.votes ? 'has a vote' : 'has no vote'] : []].filter(Boolean).join(', ')
 
 /** @param {string} name */
 const stopDraining = name => order(`Resuming ${name}`, 'POST', route('nodes', name, 'resume'), { failback: false })
@@ -65,10 +70,11 @@ const stopDraining = name => order(`Resuming ${name}`, 'POST', route('nodes', na
 /** @param {{ machines: VMStatus[], cluster: Cluster }} props */
 const Machines = ({ machines, cluster }) => together(
   h('h2.subhead', 'VMs', machines.every(machine => machine.state !== 'unknown') && h('span.quiet', `${machines.filter(isOn).length} running`)),
-  machines.length === 0 ? h('p.quiet', 'None.') : h('table',
+  machines.length === 0 ? h('p.quiet', isLoaded(cluster, 'machines') ? 'None.' : 'Loading…') : table(
+    { name: `VMs on ${machines[0].owner}`, rows: machines, record: machine => machineRecord(machine, cluster) },
     heads({ VM: '', State: '', Protection: '', Memory: 'number less' }),
     h('tbody', machines.map(machine => h('tr', { key: nameOf(machine) },
-      h('th', { scope: 'row' }, h('a', { href: pageOf('machines', nameOf(machine)) }, nameOf(machine))),
+      h('th.wrap', { scope: 'row' }, h(VMLink, { name: nameOf(machine) })),
       h('td', h(ConditionText, { is: machineCondition(machine) })),
       h('td', h(ProtectionCell, { protection: protectionOf(machine, cluster) })),
       h('td.number.less', mebibytes(memoryOf([machine]))))))))
@@ -80,8 +86,7 @@ const Load = ({ name, load }) => load && together(
     h('span', 'CPU'),
     h(Spark, { values: load.history, top: 1, label: `CPU usage of ${name} in the last hour` }),
     h('b', percent(load.cpu))),
-  h('p.quiet', `Memory in use: ${outOf(bytes(load.memoryUsedBytes), bytes(load.memoryBytes))}.`),
-  h(History, { subject: name, tops: { memory: load.memoryBytes } }))
+  h('p.quiet', `Memory in use: ${outOf(bytes(load.memoryUsedBytes), bytes(load.memoryBytes))}.`))
 
 /**
  * Only a node that runs VMs with dynamic memory reports reclaimable memory.

@@ -11,7 +11,6 @@ import { Apply } from '../wizards/apply.js'
 import { EncryptionKeys } from '../wizards/backup-key.js'
 import { PlanEditor } from '../wizards/backup-plan.js'
 import { AutomaticBalancing } from '../wizards/balancing.js'
-import { ChangeMachine } from '../wizards/change-machine.js'
 import { CloneMachine } from '../wizards/clone-machine.js'
 import { ConnectSAN } from '../wizards/connect-san.js'
 import { ConvertDisks } from '../wizards/convert-disks.js'
@@ -79,6 +78,7 @@ import { Storage } from './storage.js'
 import { TaskHistory } from './task-history.js'
 import { Directory } from './directory.js'
 import { Users } from './users.js'
+import { VolumePage } from './volume.js'
 import { WhatIf } from './what-if.js'
 
 /**
@@ -141,7 +141,6 @@ const guarded = {
   apply: ['operator', 'apply configuration files'],
   'machines/convert-disks': ['operator', 'convert VM disks'],
   'create-machine': ['operator', 'create VMs'],
-  'machines/change': ['operator', 'edit VMs'],
   'machines/cloud-init': ['operator', 'edit VMs'],
   'machines/edit-firewall': ['operator', 'edit firewall settings'],
   'machines/clone': ['operator', 'clone VMs'],
@@ -157,7 +156,7 @@ const guarded = {
 
 /** All that there is for users whose role holds for some machines only; the first page is that of the machines then. */
 const forSomeMachines = [
-  'machines', 'machines/change', 'machines/screen', 'machines/serial', 'deleted-machines', 'move', 'events', 'password', 'second-factor',
+  'machines', 'machines/options', 'machines/screen', 'machines/serial', 'deleted-machines', 'move', 'events', 'password', 'second-factor',
   'tasks', 'apply', 'what-if', 'replication', 'move-stopped', 'machines/cloud-init',
   'machines/hardware', 'machines/usage', 'machines/snapshots', 'machines/migrations', 'machines/firewall',
 ]
@@ -198,7 +197,6 @@ export function pageAt([place = '', name, part], query) {
     case '': case 'create-cluster': case 'single-server': return h(Overview)
     case 'machines':
       if (!name) return h(Machines)
-      if (part === 'change') return h(ChangeMachine, { key, name })
       if (part === 'cloud-init') return h(EditCloudInit, { key, name })
       if (part === 'edit-firewall') return h(VMFirewallEditor, { key, name })
       if (part === 'move-disks') return h(MoveDisks, { key, name })
@@ -219,7 +217,7 @@ export function pageAt([place = '', name, part], query) {
       return part === 'fencing' ? h(Fencing, { key, name }) : h(Node, { key, name })
     case 'storage':
       if (name && (part === 'grow' || part === 'drain' || part === 'ceph')) return h(ChangeVolume, { key, name, action: part })
-      return h(Storage, { volume: name })
+      return name ? h(VolumePage, { key: name, name }) : h(Storage)
     case 'networks': return part === 'edit' ? h(NetworkEditor, { key, name }) : h(Networks)
     case 'create-network': return h(NetworkEditor, { key })
     case 'firewall': return part === 'edit' ? h(RuleSetEditor, { key, name }) : h(Firewall, { name })
@@ -266,7 +264,7 @@ export function pageAt([place = '', name, part], query) {
     case 'add-nfs-volume': return h(AddNFSVolume)
     case 'add-local-volume': return h(AddLocalVolume)
     case 'add-share': return h(ShareEditor, { key })
-    case 'shares': return part === 'edit' ? h(ShareEditor, { key, name }) : h(Storage, {})
+    case 'shares': return part === 'edit' ? h(ShareEditor, { key, name }) : h(Storage)
     case 'quorum': return h(Quorum)
     default: return h(Missing, { what: 'page', name: place })
   }

@@ -1,7 +1,7 @@
-import { screenReason } from '../actions/machines.js'
+import { changeISO, screenReason } from '../actions/machines.js'
 import { h, together, useEffect, useRef, useState } from '../parts/element.js'
 import { focusOn } from '../parts/focus.js'
-import { useCluster } from '../state/store.js'
+import { useCluster, useStore } from '../state/store.js'
 import { ConsolePage } from './console-page.js'
 import { Screen } from './screen.js'
 import { typeClipboard } from './typing.js'
@@ -16,6 +16,8 @@ export function ScreenPage({ name }) {
   const [isActualSize, setActualSize] = useState(false)
   const box = useRef(/** @type {HTMLElement | null} */ (null))
   useWayOut(box, screen)
+  const session = useStore(state => state.session)
+  const media = machine && changeISO(machine, session)
   const reason = machine && screenReason(machine)
   // Each button returns the keyboard to the guest.
   /** @param {string} label @param {() => void} act @param {boolean} [isOff] */
@@ -26,6 +28,7 @@ export function ScreenPage({ name }) {
     tools: h('div.toolbar',
       button('Ctrl-Alt-Del', () => screen?.sendCtrlAltDel(), !screen || isViewOnly),
       button('Type clipboard text', () => screen && typeClipboard(screen), !screen || isViewOnly),
+      media?.run && button(media.label, media.run, Boolean(media.reason)),
       button(isViewOnly ? 'Enable input' : 'View only', () => setViewOnly(!isViewOnly)),
       button(isActualSize ? 'Fit to window' : 'Actual size', () => setActualSize(!isActualSize)),
       button('Full screen', () => box.current?.requestFullscreen())),

@@ -12,7 +12,7 @@ export function SignInPage() {
   useTitle('Sign in')
   return h('main.signin',
     h('div.sky', { 'aria-hidden': true }, birds.map(bird => h('svg', { key: bird, viewBox: '0 0 32 32' }, h('use', { href: '#apus' })))),
-    h(SignInForm, { title: 'Failover Cluster Manager', text: `Connected to ${location.hostname}. You can sign in on any node of the cluster.` }))
+    h(SignInForm, { title: 'Apus console', text: `Connected to ${location.hostname}. You can sign in on any node of the cluster.` }))
 }
 
 /** Over what the user was doing. */

@@ -1,182 +1,119 @@
 import { addVolume, quorumActions } from '../actions/cluster.js'
-import { toggleVolumePolicy } from '../actions/encryption.js'
 import { addImage } from '../actions/images.js'
 import { addShare } from '../actions/shares.js'
-import { backendActions, removeVolume, resumeVolume, takeOverVolume } from '../actions/volumes.js'
+import { backendActions, volumeActions } from '../actions/volumes.js'
 import { Page } from '../frame/page.js'
-import { h, together, useEffect, useState } from '../parts/element.js'
-import { Heading } from '../parts/heading.js'
+import { h } from '../parts/element.js'
+import { Heading, heads } from '../parts/heading.js'
 import { ComplaintList } from '../parts/lists.js'
-import { Sign } from '../parts/sign.js'
+import { ConditionText, Sign } from '../parts/sign.js'
+import { SpaceBar } from '../parts/space-bar.js'
+import { table } from '../parts/table.js'
 import { pageOf } from '../state/address.js'
 import { useCapacity } from '../state/capacity.js'
+import { isLoaded } from '../state/cluster.js'
 import { complaintsOf } from '../state/complaints.js'
-import { carries, imageOf, isAvailable, isEmpty, metadataByteCount, otherCluster, pieces, unreadableName, unusedVolumesOf, volumesOf } from '../state/disks.js'
+import { carries, isAvailable, isEmpty, unreadableName, unusedVolumesOf, volumesOf } from '../state/disks.js'
 import { refusal } from '../state/session.js'
+import { byRisk, isOvercommitted } from '../state/space.js'
 import { useCluster, useStore } from '../state/store.js'
-import { bytes, counted, outOf, percent } from '../words/numbers.js'
-import { ahead } from '../words/times.js'
+import { accessOf, ageText, volumeCondition } from '../words/conditions.js'
+import { bytes, counted, percent } from '../words/numbers.js'
+import { bytesOrUnknown, firstToFill, fullText } from '../words/space.js'
 import { ClusterKeys } from './encryption-keys.js'
-import { Images } from './images.js'
-import { History } from './load-history.js'
 import { Shares } from './shares.js'
 
-/** @param {{ volume?: string }} props volume: the one to show first */
-export function Storage({ volume }) {
+/** @typedef {import('../state/space.js').Forecast} Forecast */
+
+/** All volumes, shares, encryption keys and disks. */
+export function Storage() {
   const cluster = useCluster()
   const session = useStore(state => state.session)
-  const volumes = volumesOf(cluster)
-  const disks = [...cluster.disks.values()].sort((a, b) => a.lun - b.lun)
-  const nodes = [...cluster.nodes.values()]
-  const isReady = disks.length > 0
+  const volumes = byRisk(volumesOf(cluster), useCapacity())
   const isAdministrator = !refusal(session, 'administrator')
-  const capacity = useCapacity()
-  useEffect(() => { document.getElementById(`volume-${volume}`)?.scrollIntoView() }, [volume, isReady])
+  const problems = cluster.status?.protection?.problems.filter(problem => problem.volumes?.length) ?? []
+  const sum = (/** @type {(disk: SharedDiskStatus) => number} */ figure) => bytes(volumes.reduce((sum, { disk }) => sum + figure(disk), 0))
+  const note = volumes.length === 0 ? 'The cluster has no volume.'
+    : `${counted(volumes.length, 'volume')}: ${sum(disk => disk.freeByteCount ?? 0)} free of ${sum(disk => disk.byteCount)}.`
   return h(Page, {
-    title: 'Storage', shell: 'apus disk list --extents',
+    title: 'Storage', shell: 'apus disk list',
     actions: [[addVolume(session), ...backendActions(cluster, session), addImage(session), addShare(session)], quorumActions(cluster, session)],
   },
-    h(Heading, {
-      title: 'Storage', note: together(
-        `${counted(volumes.length, 'volume')} on ${counted(disks.length, 'disk')}. `,
-        'A VM disk needs enough contiguous free space.'),
-    }),
-    [...volumes, ...unusedVolumesOf(cluster)].map(volume => h(VolumeSection, {
-      key: volume.id, volume, nodes, fullAt: capacity.find(warning => warning.volume === volume.label)?.fullAt,
-    })),
-    h(Images, { mayRemove: isAdministrator }),
+    h(Heading, { title: 'Storage', note: isLoaded(cluster, 'disks') && note }),
+    problems.length > 0 && h('div.attention', h(ComplaintList, { items: complaintsOf(problems) })),
+    volumes.length > 0 && h('section', h('h2.subhead', 'Volumes'), h('p.lead', firstToFill(volumes)), h(Volumes, { volumes, cluster })),
     h(Shares, { mayChange: isAdministrator }),
     h(ClusterKeys, { mayChange: isAdministrator }),
-    h('section',
-      h('h2.subhead', 'Disks'),
-      disks.length === 0 ? h('p.quiet', 'No disks were found.') : h('table',
-        h('thead', h('tr',
-          h('th.number', 'LUN'), h('th', 'Content'), h('th.number', 'Size'), h('th.less', 'ID'),
-          nodes.map(node => h('th.who', { key: node.name }, node.name)), h('td.less'))),
-        h('tbody', disks.map(disk =>
-          h(DiskRow, { key: disk.id, disk, nodes, canTake: isAdministrator && isAvailable(disk) && (isEmpty(disk) || disk.volumeState === 'unused') }))))))
+    h('section', h('h2.subhead', 'Disks'), isLoaded(cluster, 'disks') ? h(Disks, { cluster, isAdministrator }) : h('p.quiet', 'Loading…')))
 }
 
-/** @param {{ disk: SharedDiskStatus, nodes: NodeStatus[], canTake: boolean }} props canTake: whether it can be made a volume */
-const DiskRow = ({ disk, nodes, canTake }) => h('tr',
-  h('td.number', disk.backend ? { local: 'Local', ceph: 'Ceph', nfs: 'NFS' }[disk.backend.kind] : disk.lun),
-  h('th', { scope: 'row' }, carries(disk), h(UnreadableButtons, { disk })),
-  h('td.number', disk.byteCount > 0 && bytes(disk.byteCount)),
-  h('td.less.quiet', disk.id),
-  nodes.map(node => h('td.who', { key: node.name }, h(Access, { node, disk }))),
-  h('td.number.less', canTake &&
-    h('a.button.is-slim', { href: `${pageOf('add-volume')}?disk=${encodeURIComponent(disk.id)}` }, 'Use as volume…')))
-
-/** @param {{ disk: SharedDiskStatus }} props */
-function UnreadableButtons({ disk }) {
-  const label = unreadableName(disk)
-  return label ? h(VolumeButtons, { label, disk }) : null
+/** @param {{ volumes: Forecast[], cluster: Cluster }} props */
+function Volumes({ volumes, cluster }) {
+  /** @param {Forecast} volume */
+  const record = volume => ({
+    Volume: volume.label, State: volumeCondition(volume, cluster).word, 'Capacity (bytes)': volume.disk.byteCount,
+    'Provisioned (bytes)': volume.disk.provisionedByteCount, 'Allocated (bytes)': volume.disk.allocatedByteCount,
+    'Free (bytes)': volume.disk.freeByteCount, Overcommitted: isOvercommitted(volume), 'Full at': volume.fullAt, VMs: volume.disk.machines?.length,
+    'Age of the data (seconds)': volume.disk.ageSeconds,
+  })
+  return table({ name: 'volumes', className: 'stacked volumes', rows: volumes, record },
+    heads({ Volume: '', State: '', Capacity: 'number', Provisioned: 'number', Allocated: 'number', Free: 'number', Full: '', VMs: 'number' }),
+    h('tbody', volumes.map(volume => {
+      const { id, label, disk } = volume
+      /** @param {string} title @param {ReactNode[]} content */
+      const figure = (title, ...content) => h('td.number', { 'data-title': title }, ...content)
+      return h('tr', { key: id },
+        h('th', { scope: 'row' }, h('a', { href: pageOf('storage', label) }, label), h(SpaceBar, { volume })),
+        h('td', { 'data-title': 'State' }, h(ConditionText, { is: volumeCondition(volume, cluster) })),
+        figure('Capacity', bytes(disk.byteCount)),
+        figure('Provisioned', bytesOrUnknown(disk.provisionedByteCount),
+          isOvercommitted(volume) && h('p.small.warning', `Overcommitted: ${percent(Number(disk.provisionedByteCount) / disk.byteCount)}`)),
+        figure('Allocated', bytesOrUnknown(disk.allocatedByteCount)),
+        figure('Free', bytesOrUnknown(disk.freeByteCount)),
+        h('td', { 'data-title': 'Full' }, fullText(volume)),
+        figure('VMs', disk.machines?.length ?? 0))
+    })))
 }
 
-/** @param {{ node: NodeStatus, disk: SharedDiskStatus }} props */
-function Access({ node, disk }) {
-  if (!node.facts) return h(Sign, { name: 'unknown', tone: 'unknown', word: 'Unknown' })
-  return node.facts.disks.includes(disk.id) ? h(Sign, { name: 'direct', tone: 'good', word: 'Direct' })
-    : h(Sign, { name: 'none', tone: 'bad', word: 'No access' })
+/** @param {SharedDiskStatus} disk */
+const locationOf = ({ backend, lun }) => backend ? { local: 'Local', ceph: 'Ceph', nfs: 'NFS' }[backend.kind] : lun
+
+/** @param {{ cluster: Cluster, isAdministrator: boolean }} props */
+function Disks({ cluster, isAdministrator }) {
+  const disks = [...cluster.disks.values()].sort((a, b) => a.lun - b.lun)
+  const nodes = [...cluster.nodes.values()]
+  const unused = new Set(unusedVolumesOf(cluster).map(({ id }) => id))
+  /** @param {SharedDiskStatus} disk */
+  const record = disk => ({
+    LUN: locationOf(disk), Content: carries(disk), 'Size (bytes)': disk.byteCount, ID: disk.id,
+    Nodes: nodes.filter(node => accessOf(node, disk, cluster).tone === 'good').map(node => node.name).join(' '),
+  })
+  return disks.length === 0 ? h('p.quiet', 'No disks were found.') : table({ name: 'disks', rows: disks, record },
+    h('thead', h('tr',
+      h('th.number', 'LUN'), h('th', 'Content'), h('th.number', 'Size'), h('th.less', 'ID'),
+      nodes.map(node => h('th.who', { key: node.name }, node.name)), h('td.less'))),
+    h('tbody', disks.map(disk => h('tr', { key: disk.id },
+      h('td.number', locationOf(disk)),
+      h('th', { scope: 'row' }, unused.has(disk.id) ? h('a', { href: pageOf('storage', disk.id) }, carries(disk)) : carries(disk),
+        disk.ageSeconds !== undefined && h('p.small.unknown', `Last read ${ageText(disk.ageSeconds)} ago`),
+        h(RecoveryButtons, { disk, label: unused.has(disk.id) && 'clusterSharedVolume' in disk.content ? disk.content.clusterSharedVolume.label : unreadableName(disk) })),
+      h('td.number', disk.byteCount > 0 && bytes(disk.byteCount)),
+      h('td.less.quiet', disk.id),
+      nodes.map(node => h('td.who', { key: node.name }, h(Access, { is: accessOf(node, disk, cluster) }))),
+      h('td.number.less', isAdministrator && isAvailable(disk) && (isEmpty(disk) || disk.volumeState === 'unused')
+        && h('a.button.is-slim', { href: `${pageOf('add-volume')}?disk=${encodeURIComponent(disk.id)}` }, 'Use as volume…'))))))
 }
 
-const backendNames = { local: 'Local disk', ceph: 'Ceph image', nfs: 'NFS file' }
-const ruler = [0, .25, .5, .75, 1]
-
-/** @param {{ volume: import('../state/disks.js').Volume, nodes: NodeStatus[], fullAt?: string }} props fullAt: at this pace */
-const VolumeSection = ({ volume: { label, disk, usedPart, largestFree }, nodes, fullAt }) => h('section.volume', { id: `volume-${label}` },
-  h('header',
-    h('h2', label),
-    disk.volumeState === 'draining' && h('p', 'Draining: accepts no new VMs'),
-    disk.requiresEncryption && h('p', 'Encryption required'),
-    disk.volumeState === 'unused' && h('p', otherCluster(disk) ? `Belongs to the cluster ${otherCluster(disk)}` : 'Not used by this cluster'),
-    h('p', `${outOf(bytes(disk.byteCount * usedPart), bytes(disk.byteCount))} used, ${percent(usedPart)}`,
-      fullAt && `. Full ${ahead(fullAt)} at the current growth rate`),
-    disk.extents.length === 0 && h('p', `The metadata of a volume uses ${bytes(metadataByteCount)}`),
-    h('p', `Largest contiguous free space: ${bytes(largestFree)}`),
-    disk.pendingDiscardByteCount !== undefined && h('p', `Being returned to Ceph: ${bytes(disk.pendingDiscardByteCount)}`)),
-  disk.grownByteCount && disk.volumeState !== 'unused'
-    && h('p.note', `The ${disk.backend ? 'disk' : 'LUN'} has grown to ${bytes(disk.grownByteCount)}. Grow the volume to use the new space.`),
-  h(BackendProblems, { label }),
-  h('div.extents', gathered(pieces(disk), disk.byteCount).map(piece => h(Piece, { key: piece.byteOffset, piece }))),
-  h('p.ruler', ruler.map(part => h('span', { key: part }, bytes(disk.byteCount * part)))),
-  h('ul.access', nodes.map(node => h('li', { key: node.name }, h(Access, { node, disk }), ' ', node.name))),
-  disk.backend && h('p.quiet.after', `${backendNames[disk.backend.kind]} ${disk.backend.location}`),
-  h(VolumeButtons, { label, disk }),
-  h(RoomOverTime, { disk }))
-
-/** @param {{ label: string, disk: SharedDiskStatus }} props */
-function VolumeButtons({ label, disk }) {
+/**
+ * The actions of a volume that is not in the list of volumes, because it is unreadable or belongs to another cluster.
+ * @param {{ disk: SharedDiskStatus, label?: string }} props label: absent for all other disks
+ */
+function RecoveryButtons({ disk, label }) {
   const session = useStore(state => state.session)
-  const isUsed = disk.volumeState !== 'unused'
-  if (refusal(session, 'administrator')) return null
-  /** @param {string} word @param {string} action */
-  const link = (word, action) => h('a.button.is-slim', { href: pageOf('storage', label, action), 'aria-label': `${word} ${label}` }, `${word}…`)
-  return h('p.row.after',
-    isUsed && !unreadableName(disk) && together(link('Grow', 'grow'), link('Drain', 'drain')),
-    isUsed && disk.backend?.kind === 'ceph' && link('Edit', 'ceph'),
-    isUsed && !unreadableName(disk) && h('button.button.is-slim', {
-      onClick: () => toggleVolumePolicy(label, disk), 'aria-label': `${disk.requiresEncryption ? 'Allow unencrypted VMs' : 'Require encryption'} on ${label}`,
-    }, disk.requiresEncryption ? 'Allow unencrypted VMs…' : 'Require encryption…'),
-    disk.volumeState === 'draining'
-      && h('button.button.is-slim', { onClick: () => resumeVolume(label, disk), 'aria-label': `Resume ${label}` }, 'Resume'),
-    !isUsed && h('button.button.is-slim', { onClick: () => takeOverVolume(label, disk), 'aria-label': `Take over ${label}` }, 'Take over…'),
-    (isUsed || disk.backend) && h('button.button.is-slim', { onClick: () => removeVolume(label, disk), 'aria-label': `Remove volume ${label}` }, 'Remove volume…'))
+  const actions = label ? volumeActions(label, disk, session).flat().filter(action => !action.reason) : []
+  return actions.length > 0 && h('p.row', actions.map(({ label: verb, to, run }) =>
+    h(to ? 'a.button.is-slim' : 'button.button.is-slim', { key: verb, href: to, onClick: run, 'aria-label': `${verb} ${label}` }, verb)))
 }
 
-/**
- * The problems of the Ceph pool or file system that stores a volume.
- * @param {{ label: string }} props
- */
-function BackendProblems({ label }) {
-  const problems = useCluster().status?.protection?.problems.filter(problem => problem.volumes?.includes(label)) ?? []
-  return problems.length === 0 ? null : h('div.attention', h(ComplaintList, { items: complaintsOf(problems) }))
-}
-
-/** @param {{ disk: SharedDiskStatus }} props */
-function RoomOverTime({ disk }) {
-  const [isOpen, setOpen] = useState(false)
-  return h('details.after', { onToggle: event => setOpen(event.target.open) },
-    h('summary', 'Capacity history'),
-    isOpen && 'clusterSharedVolume' in disk.content
-      && h(History, { subject: disk.content.clusterSharedVolume.id, tops: { room: disk.byteCount } }))
-}
-
-/** Of a volume. Neighbours with less could not be told apart, and are drawn as one. */
-const smallestPart = 1 / 150
-
-/** @typedef {import('../state/disks.js').Piece & { disks: number, isSmall: boolean }} DrawnPiece disks: how many of machines it stands for */
-
-/** @param {import('../state/disks.js').Piece[]} all @param {number} whole */
-function gathered(all, whole) {
-  /** @type {DrawnPiece[]} */
-  const drawn = []
-  for (const piece of all) {
-    const isSmall = piece.byteCount < whole * smallestPart
-    const disks = piece.name ? 1 : 0
-    const last = drawn[drawn.length - 1]
-    if (!isSmall || !last?.isSmall) drawn.push({ ...piece, disks, isSmall })
-    else drawn[drawn.length - 1] = { ...last, name: last.name ?? piece.name, byteCount: last.byteCount + piece.byteCount, disks: last.disks + disks }
-  }
-  return drawn
-}
-
-/**
- * A disk of a machine, several small ones, or free room.
- * @param {{ piece: DrawnPiece }} props
- */
-function Piece({ piece: { name, byteCount, disks, isDeleted } }) {
-  const size = bytes(byteCount)
-  const style = { '--part': byteCount / 2 ** 30 }
-  if (disks > 1) {
-    const title = `${counted(disks, 'small disk')}, ${size}`
-    return h('a', { href: pageOf('machines'), style, title, 'aria-label': title }, h('span', counted(disks, 'disk'), h('small', size)))
-  }
-  if (!name) return h('i', { style, title: `free, ${size}` }, h('span', `${size} free`))
-  const image = imageOf(name)
-  const [machine] = name.split('/')
-  // Another VM can have the name by now.
-  if (isDeleted) return h('i', { style, title: `${name} (deleted), ${size}` }, h('span', `${machine} (deleted)`))
-  const title = image ? `image ${image}, ${size}` : `${name}, ${size}`
-  return h('a', { href: image ? pageOf('storage') : pageOf('machines', machine), style, title, 'aria-label': title }, h('span', image ?? machine, h('small', size)))
-}
+/** @param {{ is: Condition }} props */
+const Access = ({ is }) => h('span', { title: is.word }, h(Sign, { name: is.sign, tone: is.tone, word: is.word }))

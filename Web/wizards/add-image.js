@@ -6,7 +6,7 @@ import { useImages } from '../state/images.js'
 import { order } from '../state/orders.js'
 import { useStore } from '../state/store.js'
 import { uploadImage } from '../state/upload.js'
-import { imageNameOf, isOperatorName, longestImageName } from '../words/names.js'
+import { imageNameOf, nameProblem } from '../words/names.js'
 import { quoted } from '../words/shell.js'
 import { VolumeField } from './volume-field.js'
 import { Problem, ShellLine, Wizard } from './wizard.js'
@@ -25,9 +25,7 @@ export function AddImage() {
   const [refusal, setRefusal] = useState('')
   const place = source === 'here' ? file?.name ?? '' : path
   const name = written ?? imageNameOf(place.replace(/[?#].*/, ''))
-  const problem = images.some(image => image.name === name) ? 'This name is already in use.'
-    : name && (!isOperatorName(name) || name.length > longestImageName)
-      ? `Use at most ${longestImageName} lowercase letters, digits and hyphens.` : undefined
+  const problem = nameProblem(name, images)
   const add = () => {
     const [image, again] = [{ name, volume: volume || undefined }, pageOf('add-image')]
     const close = () => go(pageOf('images'))
@@ -46,7 +44,7 @@ export function AddImage() {
     title: 'Source and name', word: 'Add image', next: add, isReady: starts[source].test(place) && Boolean(name) && !problem,
     show: () => together(
       h('p', 'Add installation media or a source image for new disks: ISO, raw, qcow2, VMDK, VHD, VHDX, VDI or QED, optionally compressed. '
-        + 'The cluster keeps a copy on a volume.'),
+        + 'The cluster keeps a copy on a volume. Unused parts of a disk image take no space.'),
       option('here', 'Upload from this computer', 'If the upload is interrupted, select the same file again to resume it.'),
       option('web', 'Download from URL', `${node} downloads the file.`),
       option('node', `File on ${node}`, 'A local file, or a file on a mounted share.'),
@@ -60,7 +58,7 @@ export function AddImage() {
         h(TextField, { label: 'Name', hint: problem, value: name, set: write, attributes: { 'aria-invalid': problem !== undefined } }),
         h(VolumeField, { value: volume, set: setVolume })),
       place && h(ShellLine, {
-        command: `apus image add ${quoted(place)} --name ${name}${volume && ` --volume ${quoted(volume)}`}${source === 'here' ? ' --upload' : ''}`,
+        command: `apus image add ${quoted(place)} --name ${quoted(name || 'NAME')}${volume && ` --volume ${quoted(volume)}`}${source === 'here' ? ' --upload' : ''}`,
       }),
       h(Problem, { text: refusal })),
   }] })

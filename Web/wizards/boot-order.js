@@ -10,7 +10,7 @@ export function BootOrder({ boot, devices, set }) {
   const order = effectiveOrder(boot, devices)
   /** @param {string} label @param {number} from @param {number} to */
   const swap = (label, from, to) => h('button.button.is-slim', {
-    'aria-label': `${label}: ${bootLabel(order[from])}`, disabled: order[to] === undefined,
+    type: 'button', 'aria-label': `${label}: ${bootLabel(order[from])}`, disabled: order[to] === undefined,
     onClick: () => set(order.map((device, index) => index === from ? order[to] : index === to ? order[from] : device)),
   }, label)
   return together(

@@ -2,6 +2,7 @@ import { h, together, useState } from '../parts/element.js'
 import { ChoiceField, TextField, optionsOf } from '../parts/fields.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
+import { isLoaded } from '../state/cluster.js'
 import { unreadableName, volumesOf } from '../state/disks.js'
 import { order } from '../state/orders.js'
 import { useCluster } from '../state/store.js'
@@ -21,7 +22,7 @@ export function ChangeVolume({ name, action }) {
   const volume = volumesOf(cluster).find(volume => volume.label === name)
   const unreadable = [...cluster.disks.values()].find(disk => unreadableName(disk) === name)
   if (unreadable && action === 'ceph') return h(CephSettings, { label: name, disk: unreadable })
-  if (!volume) return h(Missing, { what: 'volume', name, isLoading: !cluster.status })
+  if (!volume) return h(Missing, { what: 'volume', name, isLoading: !isLoaded(cluster, 'disks') })
   return h({ grow: Grow, drain: Drain, ceph: CephSettings }[action], volume)
 }
 

@@ -1,7 +1,9 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, Option } from '../parts/fields.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
+import { isLoaded } from '../state/cluster.js'
 import { isOn } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { toggled } from '../state/sets.js'
@@ -20,7 +22,7 @@ export function ConvertDisks({ name }) {
   const [skipped, skip] = useState(/** @type {Set<string>} */ (new Set()))
   const [choice, choose] = useState(/** @type {boolean | undefined} */ (undefined))
   const [problem, setProblem] = useState('')
-  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !cluster.status })
+  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !isLoaded(cluster, 'machines') })
   const all = machine.machine.definition.disks
   const isThin = choice ?? all.some(disk => !disk.isThin)
   const format = isThin ? 'thin' : 'thick'
@@ -33,7 +35,7 @@ export function ConvertDisks({ name }) {
     return order(`Converting disks of ${name}`, 'POST', route('machines', name, 'convert-disks'), { isThin, disks },
       { refused: setProblem, accepted: () => go(pageOf('machines', name)), again: pageOf('machines', name, 'convert-disks') })
   }
-  return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{
+  return h(Wizard, { title: vmLabel(name), cancel: pageOf('machines', name), steps: [{
     title: 'Convert disks', word: `Convert to ${format}`, next: convert, isReady: !obstacle && disks.length > 0,
     show: () => together(
       h('p', 'The conversion copies each disk, so the volume needs free space for the copy.'),

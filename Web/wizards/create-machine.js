@@ -1,6 +1,7 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, Option, TextField } from '../parts/fields.js'
 import { WarningList } from '../parts/lists.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { placeOf } from '../state/adapters.js'
 import { go, pageOf } from '../state/address.js'
 import { isNetwork } from '../state/boot-order.js'
@@ -10,22 +11,23 @@ import { volumesOf } from '../state/disks.js'
 import { driverNote, entryForUpload, guestSystems, isDriverImage, withDefaults, withEntry } from '../state/guest-systems.js'
 import { hasValidMaximums } from '../state/hot-add.js'
 import { useImages } from '../state/images.js'
-import { definitionOf, diskNameProblem, hardwareOf, roomProblem } from '../state/machine-wish.js'
-import { isTemplate, nameOf, sortedMachines } from '../state/machines.js'
+import { definitionOf, hardwareOf } from '../state/machine-wish.js'
+import { isTemplate, nameOf, sortedMachines, vmNameProblem } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { securityOf } from '../state/secure-boot.js'
+import { overcommitWarning, selectedVolume, spaceProblem } from '../state/space.js'
 import { useStartOutlook } from '../state/start-warning.js'
 import { useCluster } from '../state/store.js'
 import { tagProblem } from '../state/tags.js'
 import { uploadImage } from '../state/upload.js'
 import { busLabels, modelLabels } from '../words/device-models.js'
-import { nextName, unusedImageName } from '../words/names.js'
+import { nextName, shownName, unusedImageName } from '../words/names.js'
 import { bytes, counted, listed } from '../words/numbers.js'
 import { sizeText } from '../words/quantities.js'
 import { CloudInitFields, withPasswordHash } from './cloud-init.js'
 import { EncryptionField } from './encryption-field.js'
 import { ImageFields } from './image-fields.js'
-import { Hardware, nameProblem } from './machine-hardware.js'
+import { Hardware } from './machine-hardware.js'
 import { NodeField } from './node-field.js'
 import { Problem, Wizard } from './wizard.js'
 
@@ -51,18 +53,19 @@ export function CreateMachine() {
   const wish = withDefaults(edits, { name: defaultName, hasDrivers, hasNetwork: hardware.bridges.length > 0, freeMiB: hardware.freeMiB })
   const set = (/** @type {Partial<MachineWish>} */ part) => setEdits(withEntry(edits, wish, part))
   const definition = definitionOf(wish, hardware)
-  const { warnings } = useStartOutlook(definition)
+  const volume = selectedVolume(volumesOf(cluster), wish.volume)
+  const warnings = [...useStartOutlook(definition).warnings, ...overcommitWarning(volume, definition.disks)]
   const note = driverNote(wish, hasDrivers)
   const templates = sortedMachines(cluster).filter(isTemplate).map(nameOf)
-  const invalidName = nameProblem(wish.name, cluster)
-  const invalidHardware = hardwareProblem(wish, images, cluster)
+  const invalidName = vmNameProblem(wish.name, cluster)
+  const invalidHardware = hardwareProblem(wish, images) ?? spaceProblem(volume, definition.disks)
   const invalidGuest = cloudInitProblem(wish.cloudInit, definition)
 
   /** @param {File} file */
   const upload = async file => {
-    const image = unusedImageName(file.name, library)
     setUploading(file)
-    if (await uploadImage(file, { name: image }, pageOf('add-image'))) setEdits(edits => ({ ...edits, ...entryForUpload(file.name, image) }))
+    const image = await uploadImage(file, { name: unusedImageName(file.name, library) }, pageOf('add-image'))
+    if (image) setEdits(edits => ({ ...edits, ...entryForUpload(file.name, image) }))
     setUploading(undefined)
   }
   const create = async () => {
@@ -70,19 +73,22 @@ export function CreateMachine() {
     const cloudInit = wish.image ? await withPasswordHash(wish.cloudInit, definition, setProblem) : wish.cloudInit
     if (!cloudInit) return
     const { node, starts, opensDisplay } = after
-    const [list, vm] = [pageOf('machines'), route('machines', wish.name)]
+    const list = pageOf('machines')
     const request = {
       definition: definitionOf({ ...wish, cloudInit }, hardware), volume: wish.volume || undefined, image: wish.image || undefined,
       startsOnBestNode: !node,
     }
     const entries = draft = { ...edits, cloudInit }
     const callbacks = { refused: setProblem, accepted: () => go(list), again: pageOf('create-machine') }
-    if (!await order(`Creating ${wish.name}`, 'POST', route('machines'), request, callbacks)) return
+    const result = await order(`Creating ${wish.name}`, 'POST', route('machines'), request, callbacks)
+    if (!result) return
     if (draft === entries) draft = {}
-    if (node && !await order(`Moving ${wish.name}`, 'POST', `${vm}/move`, { node })) return
-    if (!starts || wish.isTemplate || !await order(`Starting ${wish.name}`, 'POST', `${vm}/start`)) return
+    // The node derives the identifier from the typed name. The result is the VM, or its task.
+    const name = result.machine?.definition.name ?? result.subject
+    if (node && !await order(`Moving ${name}`, 'POST', route('machines', name, 'move'), { node })) return
+    if (!starts || wish.isTemplate || !await order(`Starting ${name}`, 'POST', route('machines', name, 'start'))) return
     // A user who has gone to another page in the meantime stays there.
-    if (opensDisplay && wish.vnc && location.hash === list) go(pageOf('machines', wish.name, 'screen'))
+    if (opensDisplay && wish.vnc && location.hash === list) go(pageOf('machines', name, 'screen'))
   }
   /** @param {'starts' | 'opensDisplay'} key @param {string} label */
   const option = (key, label) => h(CheckField, { label, isOn: after[key], set: isOn => setAfter({ ...after, [key]: isOn }) })
@@ -93,7 +99,7 @@ export function CreateMachine() {
         title: 'Operating system', isReady: Boolean(wish.name) && !invalidName && wish.image !== '/' && !uploading,
         show: () => together(
           templates.length > 0 && h('p.row', 'Deploy from a template:',
-            templates.map(name => h('a.button.is-slim', { key: name, href: pageOf('machines', name, 'deploy') }, name))),
+            templates.map(name => h('a.button.is-slim', { key: name, href: pageOf('machines', name, 'deploy') }, vmLabel(name)))),
           h('div.systems', { role: 'radiogroup', 'aria-label': 'Operating system' }, Object.entries(guestSystems).map(([system, { title, note }]) =>
             h(Option, { key: system, name: 'system', isChosen: wish.system === system, choose: () => set({ system }), note }, title))),
           h('div.fields',
@@ -118,7 +124,7 @@ export function CreateMachine() {
       }] : [],
       {
         title: 'Confirmation', word: 'Create VM', next: create, show: () => together(
-          h(Summary, { definition, wish }),
+          h(Summary, { definition, wish, images }),
           h(WarningList, { warnings: [...warnings, ...hasBootSource(wish) ? [] : [noBootSource]] }),
           note && h('p.after', note),
           wish.isWindows && wish.cdrom && !wish.image && h('p', 'Windows Setup starts only if you press a key in the display when it asks.'),
@@ -143,23 +149,23 @@ const hasBootSource = ({ image, cdrom, boot }) => Boolean(image || cdrom) || boo
  * Why the hardware is invalid. The field can be hidden under Advanced, so the message names it.
  * @param {MachineWish} wish
  * @param {ImageStatus[]} images
- * @param {Cluster} cluster
  */
-function hardwareProblem(wish, images, cluster) {
+function hardwareProblem(wish, images) {
   const { disks, interfaces } = wish
   const source = images.find(image => image.name === wish.image)
   if (!(wish.memory > 0 && wish.vcpus > 0)) return 'Enter the memory and the number of vCPUs.'
   if (!disks.every(disk => disk.name && disk.size > 0)) return 'Enter a name and a size for each disk.'
   if (!interfaces.every(adapter => adapter.name)) return 'Enter a name for each network adapter.'
-  if (!hasValidMaximums(wish)) return 'Correct the maximum memory or the maximum vCPUs under Advanced.'
+  if (!hasValidMaximums(wish)) return 'Correct the hot-add limits under Advanced.'
   if (source && disks[0] && source.byteCount > disks[0].size * 2 ** 30) {
-    return `Disk ${disks[0].name} is too small for the image ${source.name}, which has ${bytes(source.byteCount)}.`
+    return `Disk ${disks[0].name} is too small for the image ${shownName(source)}, which has ${bytes(source.byteCount)}.`
   }
-  return tagProblem(wish.tags) ?? diskNameProblem(wish.name, disks) ?? roomProblem(wish, volumesOf(cluster))
+  return tagProblem(wish.tags)
 }
 
-/** @param {{ definition: VMDefinition, wish: MachineWish }} props */
-function Summary({ definition, definition: { name, vcpus, interfaces, cloudInit }, wish }) {
+/** @param {{ definition: VMDefinition, wish: MachineWish, images: ImageStatus[] }} props */
+function Summary({ definition, definition: { name, vcpus, interfaces, cloudInit }, wish, images }) {
+  const imageName = (/** @type {string} */ name) => shownName(images.find(image => image.name === name) ?? { name })
   const { secureBoot, tpm } = securityOf(definition)
   const disks = wish.disks.map(({ name, size, isThin, bus = 'virtio' }) => `${name} (${sizeText(size)}${isThin ? ', thin' : ''}, ${busLabels[bus]})`)
   const adapters = interfaces.map(adapter => `${adapter.name} on ${placeOf(adapter)}, ${modelLabels[adapter.model ?? 'virtio']}`)
@@ -171,8 +177,8 @@ function Summary({ definition, definition: { name, vcpus, interfaces, cloudInit 
     Firmware: wish.firmware.toUpperCase(),
     'Secure Boot': secureBoot ? 'Enabled' : 'Disabled',
     TPM: tpm ? 'TPM 2.0' : 'None',
-    Disks: (listed(disks) || 'None') + (wish.image && `, source image ${wish.image}`),
-    'Installation media': wish.cdrom,
+    Disks: (listed(disks) || 'None') + (wish.image && `, source image ${imageName(wish.image)}`),
+    'Installation media': imageName(wish.cdrom),
     'Cloud-init': cloudInit && [...login, wish.cloudInit.address || 'DHCP'].filter(Boolean).join(', '),
     Volume: wish.volume || 'Automatic (most free space)',
     Networks: adapters.join('; ') || 'None',

@@ -1,21 +1,25 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, ChoiceField, TextField } from '../parts/fields.js'
 import { WarningList } from '../parts/lists.js'
+import { MemoryField } from '../parts/memory-field.js'
 import { linkLabel } from '../state/adapters.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { addressAfter, addressProblem, cloudInitProblem, items, keyProblem } from '../state/cloud-init.js'
+import { isLoaded } from '../state/cluster.js'
 import { deploymentForm, maximumVMs, requestOf, rowsOf } from '../state/deployment.js'
-import { diskNameProblem, hardwareOf } from '../state/machine-wish.js'
-import { isTemplate } from '../state/machines.js'
+import { volumesOf } from '../state/disks.js'
+import { hardwareOf } from '../state/machine-wish.js'
+import { isTemplate, vmNameProblem } from '../state/machines.js'
 import { order } from '../state/orders.js'
+import { overcommitWarning, selectedVolume } from '../state/space.js'
 import { useStartOutlook } from '../state/start-warning.js'
 import { useCluster } from '../state/store.js'
 import { tagProblem } from '../state/tags.js'
 import { Missing } from '../views/missing.js'
+import { shownName } from '../words/names.js'
 import { counted } from '../words/numbers.js'
 import { CloudInitFields, withPasswordHash } from './cloud-init.js'
-import { MemoryField, nameProblem } from './machine-hardware.js'
 import { VolumeField } from './volume-field.js'
 import { Problem, Wizard } from './wizard.js'
 
@@ -33,7 +37,7 @@ const drafts = new Map()
 export function DeployTemplate({ name }) {
   const cluster = useCluster()
   const vm = cluster.machines.get(name)
-  return vm && isTemplate(vm) ? h(DeployWizard, { template: vm.machine.definition }) : h(Missing, { what: 'template', name, isLoading: !cluster.status })
+  return vm && isTemplate(vm) ? h(DeployWizard, { template: vm.machine.definition }) : h(Missing, { what: 'template', name, isLoading: !isLoaded(cluster, 'machines') })
 }
 
 /** @param {{ template: VMDefinition }} props */
@@ -52,10 +56,12 @@ function DeployWizard({ template }) {
   // The new VMs appear in the cluster before the node responds, and would conflict with their own rows.
   const [rowProblem] = isSending ? [] : rowsOf(form).flatMap((row, index) => {
     const problem = !row.name ? 'Enter a name.'
-      : nameProblem(row.name, cluster) ?? diskNameProblem(row.name, template.disks) ?? addressProblem(row.address) ?? keyProblem(row.key)
+      : vmNameProblem(row.name, cluster) ?? addressProblem(row.address) ?? keyProblem(row.key)
     return problem ? `${row.name || `VM ${index + 1}`}: ${problem}` : []
   })
   const { warnings } = useStartOutlook({ ...template, isTemplate: undefined, interfaces: [], pciDevices: undefined, usbDevices: undefined, memoryMiB: Math.round(form.memory * 1024) })
+  const disks = template.disks.map((disk, index) => ({ byteCount: (index ? disk.byteCount : form.diskSize * 2 ** 30) * form.count }))
+  const spaceWarnings = overcommitWarning(selectedVolume(volumesOf(cluster), form.volume), disks)
   const deploy = async () => {
     setRefusal('')
     const cloudInit = await withPasswordHash(form.cloudInit, template, setRefusal)
@@ -67,10 +73,11 @@ function DeployWizard({ template }) {
     if (result) drafts.delete(id)
     else drafts.set(id, { ...form, cloudInit })
   }
-  return h(Wizard, { title: 'Deploy VMs', note: name, cancel: pageOf('machines', name), steps: [
+  return h(Wizard, { title: 'Deploy VMs', note: shownName(template), cancel: pageOf('machines', name), steps: [
     {
       title: 'Name and hardware', isReady: Boolean(form.name) && !settingsProblem && form.memory > 0 && form.vcpus > 0,
-      show: () => together(h(Settings, { template, form, set }), h(WarningList, { warnings }), h(Problem, { text: settingsProblem })),
+      show: () => together(h(Settings, { template, form, set }), h(WarningList, { warnings: [...warnings, ...spaceWarnings] }),
+        h(Problem, { text: settingsProblem })),
     },
     {
       title: 'Cloud-init', isReady: !guestProblem,
@@ -94,7 +101,7 @@ function Settings({ template, form, set }) {
       value: form.name, set: name => set({ name }), attributes: { autoFocus: true },
     }),
     h(TextField, { label: 'Number of VMs', value: form.count, set: count => set({ count: Number(count) }), attributes: { min: 1, max: maximumVMs } }),
-    h(MemoryField, { value: form.memory, set: memory => set({ memory }) }),
+    h(MemoryField, { value: form.memory, set: memory => set({ memory: Number(memory) }) }),
     h(TextField, { label: 'vCPUs', value: form.vcpus, set: vcpus => set({ vcpus: Number(vcpus) }), attributes: { min: 1, max: 240 } }),
     template.disks[0] && h(TextField, {
       label: `Size of disk ${template.disks[0].name}`, value: form.diskSize, unit: 'GiB', set: size => set({ diskSize: Number(size) }),

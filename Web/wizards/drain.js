@@ -1,6 +1,7 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { isOn, machinesByOwner, memoryOf, nameOf } from '../state/machines.js'
@@ -31,7 +32,7 @@ export function Drain({ name }) {
       show: () => together(
         h(Forecast, { name, machines, others }),
         restarted.length > 0 && h(CheckField, {
-          label: `Shut down and restart ${listed(restarted)}`, isOn: restarts, set: setRestarts,
+          label: `Shut down and restart ${listed(restarted.map(vmLabel))}`, isOn: restarts, set: setRestarts,
           hint: `A VM with host devices cannot migrate. Without a free device on another node, it stays off until you resume ${name}.`,
         }),
         h(ShellLine, { command: `apus node pause ${name} --drain${restarts ? ' --restart-vms' : ''}` })),
@@ -48,11 +49,11 @@ function Forecast({ name, machines, others }) {
       ? `${counted(machines.length, 'VM')} with ${mebibytes(memoryOf(machines))} will be drained from ${name}. The other nodes have ${mebibytes(free)} free. `
       : `No VMs are running on ${name}. `,
       'The node is then paused: it keeps its vote, but accepts no VMs until you resume it.'),
-    stuck.length > 0 && h('p.warning', `No other node can run ${listed(stuck)}, which will stay on ${name}.`),
+    stuck.length > 0 && h('p.warning', `No other node can run ${listed(stuck.map(vmLabel))}, which will stay on ${name}.`),
     machines.length > 0 && h('table.is-small',
       heads({ VM: '', Memory: 'number', Action: '' }),
       h('tbody', machines.map(machine => h('tr', { key: nameOf(machine) },
-        h('th', { scope: 'row' }, nameOf(machine)),
+        h('th', { scope: 'row' }, vmLabel(nameOf(machine))),
         h('td.number', mebibytes(memoryOf([machine]))),
         h('td', needsRestartToDrain(machine) ? 'Shut down and restart' : reasonToStay(machine, others) ?? drainLabel(machine.policy)))))))
 }

@@ -1,18 +1,15 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, TextField } from '../parts/fields.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { go, pageOf } from '../state/address.js'
-import { route } from '../state/calls.js'
-import { keyProblem, passwordProblem, seedForm, seedRequest, windowsAccountHint } from '../state/cloud-init.js'
+import { keyProblem, passwordProblem, seedForm, windowsAccountHint, withSeed } from '../state/cloud-init.js'
+import { isLoaded } from '../state/cluster.js'
 import { wantedOf } from '../state/machine-change.js'
-import { order } from '../state/orders.js'
-import { pause } from '../state/pause.js'
-import { current, until, useCluster } from '../state/store.js'
+import { saveDefinition } from '../state/save-definition.js'
+import { current, useCluster } from '../state/store.js'
 import { Missing } from '../views/missing.js'
 import { PasswordField, withPasswordHash } from './cloud-init.js'
 import { Problem, Wizard, reloadable } from './wizard.js'
-
-/** @param {VMDefinition} definition */
-const summary = definition => JSON.stringify(seedForm(definition))
 
 /** Edits the cloud-init settings of a VM or a template. */
 export const EditCloudInit = reloadable(Page)
@@ -21,7 +18,7 @@ export const EditCloudInit = reloadable(Page)
 function Page({ name, reload }) {
   const cluster = useCluster()
   const vm = cluster.machines.get(name)
-  return vm ? h(Editor, { vm, reload }) : h(Missing, { what: 'VM', name, isLoading: !cluster.status })
+  return vm ? h(Editor, { vm, reload }) : h(Missing, { what: 'VM', name, isLoading: !isLoaded(cluster, 'machines') })
 }
 
 /** @param {{ vm: VMStatus, reload: () => void }} props */
@@ -36,15 +33,7 @@ function Editor({ vm, reload }) {
     setProblem('')
     const hashed = form.isEnabled ? await withPasswordHash(form, basis, setProblem) : form
     if (!hashed) return
-    const change = seedRequest(hashed, basis)
-    const path = route('machines', name, 'definition')
-    if (!await order(`Changing ${name}`, 'POST', path, change, { refused: setProblem })) return
-    // The next action on the VM needs the new definition as its basis.
-    await Promise.race([pause(3000), until(({ cluster }) => {
-      const known = cluster.machines.get(name)
-      return known && summary(wantedOf(known)) === summary(change.definition)
-    })])
-    go(pageOf('machines', name))
+    if (await saveDefinition(basis, withSeed(hashed, basis), { refused: setProblem })) go(pageOf('machines', name))
   }
   const isWindows = basis.guest === 'windows'
   const storedHash = basis.cloudInit?.passwordHash
@@ -54,7 +43,7 @@ function Editor({ vm, reload }) {
     label, hint, tag: rows ? 'textarea' : 'input', value: form[key], set: text => setForm({ ...form, [key]: text }),
     attributes: { rows, spellCheck: false },
   })
-  return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{
+  return h(Wizard, { title: vmLabel(name), cancel: pageOf('machines', name), steps: [{
     title: 'cloud-init settings', word: 'Save', next: save, isReady: isChanged && !invalid,
     show: () => together(
       h('p', basis.isTemplate

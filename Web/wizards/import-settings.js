@@ -1,12 +1,14 @@
 import { h, together } from '../parts/element.js'
 import { CheckField, ChoiceField, TextField } from '../parts/fields.js'
+import { MemoryField } from '../parts/memory-field.js'
 import { linkLabel } from '../state/adapters.js'
 import { sourceNetworks } from '../state/import-form.js'
+import { vmNameProblem } from '../state/machines.js'
 import { useCluster } from '../state/store.js'
 import { busLabels, modelLabels } from '../words/device-models.js'
 import { inImportWizard } from '../words/imports.js'
+import { shownName } from '../words/names.js'
 import { EncryptionField } from './encryption-field.js'
-import { nameProblem } from './machine-hardware.js'
 import { VolumeField } from './volume-field.js'
 import { Problem } from './wizard.js'
 
@@ -43,8 +45,8 @@ export function ImportSettings({ form, set, entries, destinations }) {
 
 /** @param {{ entry: ImportEntry, overrides: ImportOverrides, set: (part: ImportOverrides) => void }} props */
 function VMSettings({ entry: { label, preview, error }, overrides, set }) {
-  const name = overrides.name ?? preview?.definition.name ?? ''
-  const problem = nameProblem(name, useCluster())
+  const name = overrides.name ?? (preview ? shownName(preview.definition) : '')
+  const problem = vmNameProblem(name, useCluster())
   /** @param {keyof ImportOverrides} key @param {string} label @param {[string, string][]} options */
   const choice = (key, label, options) =>
     h(ChoiceField, { label, value: overrides[key] ?? '', set: value => set({ [key]: value }), options: [['', 'Automatic'], ...options] })
@@ -53,10 +55,7 @@ function VMSettings({ entry: { label, preview, error }, overrides, set }) {
     h(Problem, { text: error && inImportWizard(error) }),
     h('div.fields', { role: 'group', 'aria-label': label },
       h(TextField, { label: 'Name', hint: problem, value: name, set: name => set({ name }), attributes: { 'aria-invalid': Boolean(problem) } }),
-      h(TextField, {
-        label: 'Memory', unit: 'GiB', value: overrides.memoryGiB ?? '', set: memoryGiB => set({ memoryGiB }),
-        attributes: { placeholder: 'Same as source' },
-      }),
+      h(MemoryField, { value: overrides.memoryGiB ?? '', set: memoryGiB => set({ memoryGiB }), placeholder: 'Same as source' }),
       choice('firmware', 'Firmware', [['bios', 'BIOS'], ['uefi', 'UEFI']]),
       choice('secureBoot', 'Secure Boot', [['yes', 'Enabled'], ['no', 'Disabled']]),
       choice('tpm', 'TPM', [['yes', 'Enabled'], ['no', 'Disabled']]),

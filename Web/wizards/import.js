@@ -4,12 +4,12 @@ import { call, reasonOf, route } from '../state/calls.js'
 import { emptyImportForm, importProblems, importRequest, sourceNetworks, withMatchingNetworks } from '../state/import-form.js'
 import { uploadOnce } from '../state/imports.js'
 import { hardwareOf } from '../state/machine-wish.js'
+import { vmNameProblem } from '../state/machines.js'
 import { useCluster } from '../state/store.js'
 import { counted, some } from '../words/numbers.js'
 import { ImportPlan } from './import-plan.js'
 import { ImportSettings } from './import-settings.js'
 import { ImportSource } from './import-source.js'
-import { nameProblem } from './machine-hardware.js'
 import { Problem, Wizard, useStep } from './wizard.js'
 
 /** @typedef {import('../state/import-form.js').ImportForm} ImportForm */
@@ -81,7 +81,7 @@ export function ImportVMs() {
     {
       title: 'Networks and settings', next: () => run(check),
       isReady: entries.length > 0 && areMapped(entries)
-        && !entries.some(({ source }) => nameProblem(form.overrides.get(source)?.name ?? '', cluster)),
+        && !entries.some(({ source }) => vmNameProblem(form.overrides.get(source)?.name ?? '', cluster)),
       show: () => together(h(ImportSettings, { form, set, entries, destinations }), status),
     },
     {

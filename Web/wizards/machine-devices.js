@@ -32,11 +32,11 @@ const diskCells = (disk, change) => together(
     h('input', { type: 'checkbox', checked: disk.isThin, onChange: event => change({ isThin: event.target.checked }) }), ' Thin'))
 
 /** @param {string[]} bridges */
-export const adapterCells = bridges => (
+const adapterCells = bridges => (
   /** @type {Adapter} */ adapter, /** @type {(part: Partial<Adapter>) => void} */ change
 ) => together(
   h('input.input', {
-    'aria-label': 'Adapter name', value: adapter.name, readOnly: adapter.isKept,
+    'aria-label': 'Adapter name', value: adapter.name,
     onChange: event => change({ name: event.target.value }),
   }),
   h('select.input', {

@@ -1,36 +1,17 @@
 import { h, together } from '../parts/element.js'
 import { CheckField, ChoiceField, TextField, optionsOf } from '../parts/fields.js'
 import { WarningList } from '../parts/lists.js'
+import { MemoryField } from '../parts/memory-field.js'
 import { linkLabel } from '../state/adapters.js'
 import { bootDevicesOf } from '../state/machine-wish.js'
-import { isOperatorName } from '../words/names.js'
 import { BootOrder } from './boot-order.js'
-import { Maximums } from './hot-add.js'
+import { MemoryHotAdd, VCPUHotAdd } from './hot-add.js'
 import { DisksAndNetworks } from './machine-devices.js'
 import { Notes } from './notes.js'
 import { SecurityFields } from './secure-boot.js'
 import { VolumeField } from './volume-field.js'
 
 /** @typedef {import('../state/machine-wish.js').MachineWish} MachineWish */
-
-/**
- * Why a machine cannot be called so.
- * @param {string} name
- * @param {Cluster} cluster
- */
-export function nameProblem(name, cluster) {
-  if (cluster.machines.has(name)) return 'This name is already in use.'
-  return !name || isOperatorName(name) ? undefined : 'Use only lowercase letters, digits and hyphens.'
-}
-
-/**
- * The memory of a VM, in GiB. Other products take MiB, so a large number gets a hint.
- * @param {{ value: number, set: (memory: number) => void, hint?: string, attributes?: Attributes }} props
- */
-export const MemoryField = ({ value, set, hint, attributes }) => h(TextField, {
-  label: 'Memory', value, set: text => set(Number(text)), unit: 'GiB', attributes,
-  hint: value >= 256 ? `A number without a unit is in GiB. If you meant megabytes, enter ${value} MiB. ${hint ?? ''}` : hint,
-})
 
 /** @typedef {{ wish: MachineWish, set: (part: Partial<MachineWish>) => void, hardware: { bridges: string[], machineTypes: string[] } }} Props */
 
@@ -42,7 +23,7 @@ export function Hardware({ wish, set, hardware, warnings, isAdvanced, setAdvance
   const { disks: [disk, ...otherDisks], interfaces: [adapter, ...otherAdapters] } = wish
   return together(
     h('div.fields',
-      h(MemoryField, { value: wish.memory, set: memory => set({ memory }) }),
+      h(MemoryField, { value: wish.memory, set: memory => set({ memory: Number(memory) }) }),
       h(TextField, { label: 'vCPUs', value: wish.vcpus, set: vcpus => set({ vcpus: Number(vcpus) }), attributes: { min: 1, max: 240 } }),
       disk && h(TextField, {
         label: 'Disk size', value: disk.size, unit: 'GiB', set: size => set({ disks: [{ ...disk, size: Number(size) }, ...otherDisks] }),
@@ -66,7 +47,8 @@ const Advanced = ({ wish, set, hardware }) => together(
   h(BootOrder, { boot: wish.boot, devices: bootDevicesOf(wish), set: boot => set({ boot }) }),
   h('h3', 'System'),
   h('div.fields',
-    h(Maximums, { form: wish, set }),
+    h(MemoryHotAdd, { form: wish, set: maxMemory => set({ maxMemory }) }),
+    h(VCPUHotAdd, { form: wish, set: maxVcpus => set({ maxVcpus }) }),
     h(TextField, {
       label: 'CPU model', hint: 'Enter a model, or "best" for the best model that all nodes support. The VM runs only on nodes that support its model.',
       value: wish.cpuModel, set: cpuModel => set({ cpuModel }),

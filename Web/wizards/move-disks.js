@@ -1,7 +1,9 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField, ChoiceField } from '../parts/fields.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
+import { isLoaded } from '../state/cluster.js'
 import { volumesOf } from '../state/disks.js'
 import { order } from '../state/orders.js'
 import { toggled } from '../state/sets.js'
@@ -21,7 +23,7 @@ export function MoveDisks({ name }) {
   const [left, leave] = useState(/** @type {Set<string>} */ (new Set()))
   const [wanted, want] = useState('')
   const [problem, setProblem] = useState('')
-  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !cluster.status })
+  if (!machine) return h(Missing, { what: 'VM', name, isLoading: !isLoaded(cluster, 'machines') })
   const { definition: { disks }, extents } = machine.machine
   const volumes = volumesOf(cluster)
   const others = volumes.filter(({ id }) => disks.some(disk => extents[disk.name]?.disk !== id))
@@ -32,7 +34,7 @@ export function MoveDisks({ name }) {
     return order(`Moving disks of ${name} to ${volume}`, 'POST', route('machines', name, 'move-disks'), { volume, disks: moving },
       { refused: setProblem, accepted: () => go(pageOf('machines', name)), again: pageOf('machines', name, 'move-disks') })
   }
-  return h(Wizard, { title: name, cancel: pageOf('machines', name), steps: [{
+  return h(Wizard, { title: vmLabel(name), cancel: pageOf('machines', name), steps: [{
     title: 'Move disks', word: 'Move disks', next: move, isReady: Boolean(volume) && moving.length > 0,
     show: () => others.length === 0 ? h('p', 'No other volume is available.') : together(
       h('p', 'The disks are moved with all their data. The VM can keep running without interruption.'),

@@ -2,6 +2,7 @@ import { Bar } from '../parts/bar.js'
 import { h, together, useEffect, useState } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
 import { ConditionText, Sign } from '../parts/sign.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { call, route, useMigrations } from '../state/calls.js'
 import { memoryOf, movesUnderWay, nameOf } from '../state/machines.js'
@@ -95,11 +96,11 @@ const NodeForAll = ({ all, setAll }) => h('p', h('label', 'Destination for all V
 function PlanRow({ machine, options, chosen, choose }) {
   const name = nameOf(machine)
   return h('tr',
-    h('th', { scope: 'row' }, name),
+    h('th', { scope: 'row' }, vmLabel(name)),
     h('td.number', mebibytes(memoryOf([machine]))),
     h('td', machine.owner),
     h('td', !options ? h('span.quiet', 'Estimating…') : h('select.input', {
-      value: chosen?.node ?? '', 'aria-label': `Destination of ${name}`, onChange: event => choose(event.target.value),
+      value: chosen?.node ?? '', 'aria-label': `Destination of ${vmLabel(name)}`, onChange: event => choose(event.target.value),
     },
       !chosen && h('option', { value: '' }, 'Do not migrate'),
       options.map(option => h('option', { key: option.node, disabled: hindrance(option) !== undefined }, option.node)))),
@@ -124,7 +125,7 @@ function Moves({ machines, since }) {
       const name = nameOf(machine)
       const record = records.find(record => record.order.vm === name)
       return h('tr', { key: name },
-        h('th', { scope: 'row' }, h('a', { href: pageOf('machines', name) }, name)),
+        h('th', { scope: 'row' }, h('a', { href: pageOf('machines', name) }, vmLabel(name))),
         h('td', machine.owner),
         h('td', h(MoveState, { task: tasks.find(task => task.subject === name) })),
         h('td.number', durationOrNone(record?.totalMilliseconds)),

@@ -1,5 +1,6 @@
 import { h, together, useEffect, useMemo } from '../parts/element.js'
 import { linked } from '../parts/message.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { route, useFollowed } from '../state/calls.js'
 import { memoryOf, nameOf } from '../state/machines.js'
@@ -49,7 +50,7 @@ export function MoveOne({ machine }) {
   }
   const cancel = () => order(`Canceling the migration of ${name}`, 'DELETE', route('machines', name, 'migration'))
   return h(Wizard, {
-    title: `Migrate ${name}`, note: `On ${machine.owner}, ${mebibytes(memoryOf([machine]))}`, cancel: pageOf('machines', name), steps: [
+    title: `Migrate ${vmLabel(name)}`, note: `On ${machine.owner}, ${mebibytes(memoryOf([machine]))}`, cancel: pageOf('machines', name), steps: [
       {
         title: 'Destination', isReady: Boolean(chosen?.plan), word: chosen ? `Migrate to ${chosen.node}` : 'Migrate', next: move,
         show: () => h(WhereTo, { name, ...destinations }),

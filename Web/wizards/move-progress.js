@@ -2,6 +2,7 @@ import { h, together, useRef } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
 import { Sign } from '../parts/sign.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { expectedDowntime } from '../state/prediction.js'
 import { bytes } from '../words/numbers.js'
 import { duration, durationOrNone } from '../words/times.js'
@@ -69,7 +70,8 @@ export function MoveResult({ name, record, samples, plan }) {
     ['Transferred', plan ? bytes(plan.compressedBytes ?? plan.memoryBytes) : '-', bytes(record.transferredBytes)],
     ['Forwarded network frames', '-', String(record.forwardedFrames)],
   ]
-  const verdict = isDone ? `${name} is running on ${record.owner ?? record.order.destination}` : `${name} remains on ${record.owner ?? record.source}`
+  const verdict = isDone ? `${vmLabel(name)} is running on ${record.owner ?? record.order.destination}`
+    : `${vmLabel(name)} remains on ${record.owner ?? record.source}`
   return together(
     h('p.verdict', { role: 'status' }, h(Sign, { name: isDone ? 'good' : 'bad', tone: isDone ? 'good' : 'bad' }), verdict),
     !isDone && h('p.quiet', linked(record.message)),

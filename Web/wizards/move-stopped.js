@@ -1,5 +1,6 @@
 import { h, together, useState } from '../parts/element.js'
 import { submitEach } from '../parts/question.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
 import { order } from '../state/orders.js'
@@ -20,7 +21,7 @@ export function MoveStopped({ names }) {
     return submitEach(names, { refused: setProblem, accepted: () => go(back) }, (name, callbacks) =>
       order(`Moving ${name}`, 'POST', route('machines', name, 'move'), { node: node || undefined }, callbacks))
   }
-  return h(Wizard, { title: some(names), cancel: back, steps: [{
+  return h(Wizard, { title: some(names.map(vmLabel)), cancel: back, steps: [{
     title: 'Move to another node', word: 'Move', next: move, isReady: names.length > 0,
     show: () => together(
       h('p', 'A move does not start a VM. Its disks and its saved state stay on their volumes.'),

@@ -5,7 +5,7 @@ import { useStore } from '../state/store.js'
 import { tagProblem } from '../state/tags.js'
 
 /**
- * What people say of a machine.
+ * The description and the tags of a VM.
  * @param {{ notes: { description: string, tags: string }, set: (part: { description?: string, tags?: string }) => void }} props
  */
 export function Notes({ notes: { description, tags }, set }) {
@@ -16,7 +16,7 @@ export function Notes({ notes: { description, tags }, set }) {
       label: 'Description', tag: 'textarea', value: description, set: description => set({ description }), attributes: { rows: 2, maxLength: 1000, className: 'is-prose' },
     }),
     h(TextField, {
-      label: 'Tags', hint: denial ?? problem ?? 'Separate tags with commas. Use them to filter the VM list.', value: tags, set: tags => set({ tags }),
+      label: 'Tags', hint: denial ?? problem ?? 'Separate tags with commas. They group the VM in the tree, and select it for backup plans and rule sets.', value: tags, set: tags => set({ tags }),
       attributes: { 'aria-invalid': problem !== undefined, disabled: denial !== undefined },
     }))
 }

@@ -1,11 +1,12 @@
 import { h, together, useEffect, useRef, useState } from '../parts/element.js'
 import { CheckField, TextField } from '../parts/fields.js'
 import { WarningList } from '../parts/lists.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { go, pageOf } from '../state/address.js'
 import { useRestorePreview, useSelectedBackup } from '../state/backup-selection.js'
 import { guestPaths, isOfOtherMachine, repeatedName } from '../state/backups.js'
 import { route, useAnswer } from '../state/calls.js'
-import { freeName } from '../state/machines.js'
+import { freeName, vmNameProblem } from '../state/machines.js'
 import { order } from '../state/orders.js'
 import { useCluster, useStore } from '../state/store.js'
 import { finishedTasksKey } from '../state/tasks.js'
@@ -15,7 +16,6 @@ import { bytes } from '../words/numbers.js'
 import { clock } from '../words/times.js'
 import { BackupBrowser } from './backup-browser.js'
 import { EncryptionField } from './encryption-field.js'
-import { nameProblem } from './machine-hardware.js'
 import { VolumeField } from './volume-field.js'
 import { Close, Problem, Wizard } from './wizard.js'
 
@@ -39,8 +39,8 @@ export function RestoreVM({ name, id }) {
   const [confirmation, setConfirmation] = useState('')
   // A restore in place powers the VM off, so it starts the VM again by default, as the CLI does.
   const start = chosenStart ?? isInPlace
-  const newName = typedName ?? (cluster.machines.has(name) ? freeName(`${name}-restored`, cluster) : name)
-  const invalidName = nameProblem(newName, cluster)
+  const newName = typedName ?? (cluster.machines.has(name) ? freeName(`${vmLabel(name)}-restored`, cluster) : name)
+  const invalidName = vmNameProblem(newName, cluster)
   const { backup, problem, warnings } = useRestorePreview(name, id, invalidName || isInPlace ? '' : newName)
   const restore = backup && (() => {
     setError('')
@@ -50,9 +50,9 @@ export function RestoreVM({ name, id }) {
       : order(`Restoring ${name} from a backup`, 'POST', route('cluster', 'backups', 'restore'),
         { ...request, machine: name, name: newName, isEncrypted: isEncrypted || undefined }, callbacks)
   })
-  return h(Wizard, { title: name, cancel: returnPage(name, cluster), steps: [{
+  return h(Wizard, { title: vmLabel(name), cancel: returnPage(name, cluster), steps: [{
     title: isInPlace ? 'Restore in place' : 'Restore as a new VM', word: 'Restore VM', next: restore,
-    isReady: isInPlace ? confirmation === name : warnings !== undefined,
+    isReady: isInPlace ? confirmation === vmLabel(name) : warnings !== undefined,
     show: () => together(
       h(SelectedBackup, { name, backup, problem }),
       backup && together(
@@ -60,7 +60,7 @@ export function RestoreVM({ name, id }) {
           label: 'Restore in place', isOn: isInPlace, set: setInPlace, hint: `${name} keeps its name, UUID, tags and protection.`,
         }),
         h('div.fields',
-          isInPlace ? h(TextField, { label: `Type "${name}" to confirm`, value: confirmation, set: setConfirmation }) : h(TextField, {
+          isInPlace ? h(TextField, { label: `Type "${vmLabel(name)}" to confirm`, value: confirmation, set: setConfirmation }) : h(TextField, {
             label: 'Name of the new VM', hint: invalidName, value: newName, set: setTypedName,
             attributes: { autoFocus: true, 'aria-invalid': invalidName !== undefined },
           }),
@@ -71,7 +71,7 @@ export function RestoreVM({ name, id }) {
         })),
         !isInPlace && !cluster.machines.get(name)?.machine.encryption && h(EncryptionField, { isOn: isEncrypted, set: setEncrypted, volume }),
         !isInPlace && cluster.machines.has(name)
-          && h('p.after', `While ${name} exists, its copy gets the isolated network restored-copies. Connect it later in its settings.`),
+          && h('p.after', `While ${name} exists, its copy gets the isolated network restored-copies. Connect it later on its Hardware tab.`),
         isInPlace ? h(WarningList, { warnings: [
           `${name} is powered off, and gets the disks and hardware of the backup.`,
           'Its current disks and snapshots are kept as a deleted VM for the retention period.',
@@ -106,7 +106,7 @@ export function RestoreFiles({ name, id }) {
     if (done && request.folder) setSavedIn(request.folder)
     setRunning(false)
   })
-  return h(Wizard, { title: name, cancel: back, steps: [backup && savedIn ? {
+  return h(Wizard, { title: vmLabel(name), cancel: back, steps: [backup && savedIn ? {
     title: 'Restore files', buttons: () => h(Close, { to: back }),
     show: () => h('p', { role: 'status' }, `The files from the backup of ${backupTime(backup)} are in `, h('code', savedIn), ` on ${node}.`),
   } : {

@@ -4,6 +4,7 @@ import { heads } from '../parts/heading.js'
 import { WarningList } from '../parts/lists.js'
 import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { call, reasonOf, route, useAnswer } from '../state/calls.js'
 import { sortedMachines } from '../state/machines.js'
@@ -112,5 +113,5 @@ const Plans = ({ plans }) => h('table',
 const Results = ({ results }) => h('table',
   heads({ VM: '', Node: '', 'Age of the data': '', Result: '' }),
   h('tbody', results.map(({ vm, node, dataLossSeconds, problem, isSkipped, staysStopped }) => h('tr', { key: vm },
-    h('th', { scope: 'row' }, h('a', { href: pageOf('machines', vm) }, vm)), h('td', node ?? '-'), h('td', ageText(dataLossSeconds)),
+    h('th', { scope: 'row' }, h('a', { href: pageOf('machines', vm) }, vmLabel(vm))), h('td', node ?? '-'), h('td', ageText(dataLossSeconds)),
     h('td', h(ConditionText, { is: problem ? bad(isSkipped ? 'Skipped' : 'Failed') : good(staysStopped ? 'Done, stays stopped' : 'Done') }), problem && h('p.small.quiet', linked(problem)))))))

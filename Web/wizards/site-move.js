@@ -3,6 +3,7 @@ import { CheckField, ChoiceField, optionsOf } from '../parts/fields.js'
 import { WarningList } from '../parts/lists.js'
 import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { route, useAnswer, useFollowed } from '../state/calls.js'
 import { nameOf, sortedMachines } from '../state/machines.js'
@@ -42,11 +43,11 @@ export function SiteMove({ name: initial = '' }) {
     if (started) goTo(3, started.id)
   }
   const cancel = (/** @type {string} */ vm) => order(`Canceling the migration of ${vm}`, 'DELETE', route('machines', vm, 'migration'))
-  return h(Wizard, { title: 'Move to another site', note: name, cancel: back, steps: [
+  return h(Wizard, { title: 'Move to another site', note: vmLabel(name), cancel: back, steps: [
     { title: 'Destination', word: 'Check', isReady: Boolean(name && site), show: () => together(
       h('p', 'A planned move loses no data. A replicated VM is then replicated in the opposite direction.'),
       h('div.fields',
-        h(ChoiceField, { label: 'VM', value: name, set: setName, options: [['', 'Select a VM'], ...optionsOf(movable)] }),
+        h(ChoiceField, { label: 'VM', value: name, set: setName, options: [['', 'Select a VM'], ...movable.map(vm => /** @type {[string, string]} */ ([vm, vmLabel(vm)]))] }),
         h(ChoiceField, {
           label: 'Site', value: site?.name ?? '', set: site => { setSite(site); setNode('') }, options: optionsOf(sites.map(site => site.name)),
         }),

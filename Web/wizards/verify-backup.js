@@ -2,6 +2,7 @@ import { h, together, useState } from '../parts/element.js'
 import { TextField } from '../parts/fields.js'
 import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { begin, reasonOf, route, useAnswer } from '../state/calls.js'
 import { useCluster } from '../state/store.js'
@@ -36,9 +37,9 @@ export function VerifyBackup({ name, id }) {
     }
   }
   const back = id ? pageOf('machines', name, 'backups') : pageOf('backups')
-  return h(Wizard, { title: 'Verify backup', note: name, cancel: back, steps: [
+  return h(Wizard, { title: 'Verify backup', note: vmLabel(name), cancel: back, steps: [
     { title: 'Settings', word: 'Start verification', next: verify, isReady: isPortValid, show: () => together(
-      h('p', `The node boots ${id ? `backup ${id.slice(0, 8)}` : 'the newest backup'} of ${name} in an isolated network and discards its disk writes.`),
+      h('p', `The node boots ${id ? `backup ${id.slice(0, 8)}` : 'the newest backup'} of ${vmLabel(name)} in an isolated network and discards its disk writes.`),
       h('div.fields',
         h(TextField, {
           label: 'Port', value: port, set: text => setPort(text.trim()), attributes: { 'aria-invalid': !isPortValid },

@@ -10,6 +10,6 @@ import { bytes } from '../words/numbers.js'
  */
 export const VolumeField = ({ value, set, automatic = 'most free space' }) => h(ChoiceField, { label: 'Volume', value, set, options: [
   ['', `Automatic (${automatic})`],
-  ...volumesOf(useCluster()).map(({ label, largestFree }) =>
-    /** @type {[string, string]} */ ([label, `${label} (${bytes(largestFree)} contiguous free space)`])),
+  ...volumesOf(useCluster()).map(({ label, disk, largestFree }) =>
+    /** @type {[string, string]} */ ([label, `${label} (${bytes(disk.freeByteCount ?? 0)} free, ${bytes(largestFree)} contiguous)`])),
 ] })

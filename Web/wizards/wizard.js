@@ -100,7 +100,7 @@ export function Problem({ text, reload }) {
   useEffect(() => { element.current?.scrollIntoView({ block: 'nearest' }) }, [Boolean(text)])
   if (!text) return null
   return h('div.refused', { ref: element, role: 'alert' },
-    h('p', linked(text)), reload && h('button.button.is-slim', { onClick: reload }, 'Reload form'))
+    h('p', linked(text)), reload && h('button.button.is-slim', { type: 'button', onClick: reload }, 'Reload form'))
 }
 
 /**
@@ -117,4 +117,4 @@ export const reloadable = Form => props => {
 /** @param {{ command: string }} props */
 export const ShellLine = ({ command }) =>
   h('p.shell-line', 'CLI equivalent', h('code', command),
-    navigator.clipboard && h('button.button.is-slim', { onClick: () => navigator.clipboard.writeText(command) }, 'Copy'))
+    navigator.clipboard && h('button.button.is-slim', { type: 'button', onClick: () => navigator.clipboard.writeText(command) }, 'Copy'))

@@ -36,7 +36,7 @@ export function remedyFor(command, vm) {
   const name = /^([A-Z]+|-.*)$/.test(given) ? words.startsWith('vm ') && vm : given
   // Without a name, the user selects the object in its list.
   const path = name || !page.includes('*') ? page.replace('*', encodeURIComponent(name || '')) : words.startsWith('vm ') ? 'machines' : page.split('/')[0]
-  return { label: label === '*' ? name || 'VMs' : label, to: `#/${path}`, isView: kind === 'view' }
+  return { label: label === '*' ? name || (page.startsWith('storage') ? 'Storage' : 'VMs') : label, to: `#/${path}`, isView: kind === 'view' }
 }
 
 /** A clause that sends the user to another cluster or host, whose pages this console cannot link. */

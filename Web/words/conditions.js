@@ -1,5 +1,6 @@
 import { isIsolated } from '../state/machines.js'
-import { faultsOfNode } from '../state/protection.js'
+import { faultsOfNode, problemsOfVolume } from '../state/protection.js'
+import { duration } from './times.js'
 
 /** @param {string} word @returns {Condition} */
 export const good = word => ({ sign: 'good', tone: 'good', word })
@@ -17,6 +18,21 @@ const paused = word => ({ sign: 'paused', tone: 'warning', word })
 export const stopped = word => ({ sign: 'stopped', tone: 'quiet', word })
 /** @param {string} word @returns {Condition} */
 export const waiting = word => ({ sign: 'waiting', tone: 'quiet', word })
+
+/** @param {Condition} is @param {{ ageSeconds?: number }} status @returns {Condition} */
+const withAge = (is, { ageSeconds }) => ageSeconds === undefined ? is : { ...is, ageSeconds }
+
+/**
+ * The time since the last report, in whole seconds or larger units.
+ * @param {number} seconds
+ */
+export const ageText = seconds => duration(Math.max(1, Math.round(seconds)) * 1000)
+
+/**
+ * A condition with its age: "Unknown for 45 s".
+ * @param {Condition} is
+ */
+export const conditionText = ({ word, ageSeconds }) => ageSeconds === undefined ? word : `${word} for ${ageText(ageSeconds)}`
 
 /** @type {Record<VMRunState, Condition>} */
 const machineStates = {
@@ -38,7 +54,8 @@ const machineStates = {
  */
 export const machineCondition = (machine, order) =>
   order ? moving(order) : machine.machine.isIncomplete ? waiting('Incomplete')
-    : machine.state === 'stopped' ? stoppedCondition(machine) : isIsolated(machine) ? warning('Isolated') : machineStates[machine.state]
+    : machine.state === 'stopped' ? stoppedCondition(machine)
+      : withAge(isIsolated(machine) ? warning('Isolated') : machineStates[machine.state], machine)
 
 /**
  * Why a VM that is not known to run has no console, usage or power actions.
@@ -62,9 +79,9 @@ const nodeStates = {
 export function nodeCondition(node, cluster) {
   const { status, events } = cluster
   const member = status?.nodes.find(member => member.name === node.name)
-  if (member?.state === 'isolated') return nodeStates.isolated
+  if (member?.state === 'isolated') return withAge(nodeStates.isolated, node)
   if (member && isAway(member)) return wasStopped(member, events) ? stopped('Stopped') : bad('Failed')
-  if (!node.facts) return warning('Not responding')
+  if (!node.facts) return withAge(warning('Not responding'), node)
   const is = nodeStates[member?.state ?? node.state ?? 'up']
   const [fault] = faultsOfNode(node.name, cluster)
   if (is.tone !== 'good' || !fault) return is
@@ -81,6 +98,36 @@ const isAway = member => !member.isPresent || member.state === 'down'
  */
 const wasStopped = (member, events) =>
   events.find(event => event.node === member.id && /^node-(lost|stopped|up)$/.test(event.kind))?.kind === 'node-stopped'
+
+/**
+ * The condition of a volume. Its problems come from the server.
+ * @param {import('../state/disks.js').Volume} volume
+ * @param {Cluster} cluster
+ * @returns {Condition}
+ */
+export function volumeCondition({ label, disk }, cluster) {
+  if (disk.volumeState === 'unused') return stopped('Not used')
+  const severities = problemsOfVolume(label, cluster).map(problem => problem.severity)
+  if (severities.includes('critical')) return withAge(bad(disk.ageSeconds === undefined ? 'Critical' : 'Unreachable'), disk)
+  if (disk.ageSeconds !== undefined) return withAge(unknown('Unknown'), disk)
+  if (severities.length > 0) return warning('Degraded')
+  return disk.volumeState === 'draining' ? moving('Draining') : good('Online')
+}
+
+/**
+ * Whether a node reaches a disk. A node keeps listing a disk that has stopped responding, so its problems and the age of the data count too.
+ * @param {NodeStatus} node
+ * @param {SharedDiskStatus} disk
+ * @param {Cluster} cluster
+ * @returns {Condition}
+ */
+export function accessOf({ name, facts }, { id, content, ageSeconds }, cluster) {
+  if (!facts) return unknown('Unknown')
+  const problems = 'clusterSharedVolume' in content ? problemsOfVolume(content.clusterSharedVolume.label, cluster) : []
+  if (!facts.disks.includes(id)) return { sign: 'none', tone: 'bad', word: 'No access' }
+  const isInDoubt = ageSeconds !== undefined || problems.some(({ kind, node }) => kind === 'storage' && node === name)
+  return isInDoubt ? unknown('Unknown') : { sign: 'direct', tone: 'good', word: 'Direct' }
+}
 
 /** @type {Record<ClusterEventSeverity, Condition>} */
 export const severities = { information: { sign: 'info', tone: 'quiet', word: '' }, warning: warning('Warning'), error: bad('Error') }

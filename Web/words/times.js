@@ -64,6 +64,15 @@ export function duration(milliseconds) {
   return `${Math.round(seconds / 86400)} days`
 }
 
+/**
+ * The time since a start, in one unit: 5 min, 3 h, 12 days.
+ * @param {number} milliseconds
+ */
+export function uptime(milliseconds) {
+  const minutes = Math.max(0, Math.floor(milliseconds / 60_000))
+  return minutes < 120 ? `${minutes} min` : minutes < 2880 ? `${Math.floor(minutes / 60)} h` : `${Math.floor(minutes / 1440)} days`
+}
+
 /** @param {number | undefined} milliseconds */
 export const durationOrNone = milliseconds => milliseconds === undefined ? '-' : duration(milliseconds)
 
