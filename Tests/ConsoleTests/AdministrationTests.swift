@@ -150,7 +150,7 @@ extension ConsoleTests {
                 for isFirst in [true, false] {
                     try await browser.closePage()
                     try await stage.open("machines")
-                    try await browser.see("Failover Cluster Manager")
+                    try await browser.see("Apus console")
                     try await stage.signIn(name)
                     try await browser.write(word, into: "Verification code or recovery code")
                     try await browser.click(.button, "Sign in")

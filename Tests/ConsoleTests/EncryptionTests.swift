@@ -26,12 +26,12 @@ struct EncryptionTests {
             try await browser.picture("encryption-vm")
             try await waitForTasks(client)
 
-            try await stage.open("storage")
-            try await browser.click(.button, "Require encryption on csv1")
+            try await stage.open("storage/csv1")
+            try await browser.click(.button, "Require encryption…")
             try await browser.click(.button, "Require")
             try await browser.see("Encryption required", within: .seconds(60))
             try await browser.picture("encryption-storage")
-            try await browser.click(.button, "Allow unencrypted VMs on csv1")
+            try await browser.click(.button, "Allow unencrypted VMs…")
             try await browser.click(.button, "Allow")
             try await requireEventually(within: 60) { try await client.call(Endpoints.encryptionStatus).requiredVolumes.isEmpty }
 
@@ -80,6 +80,7 @@ struct EncryptionTests {
     }
 
     private func choose(_ action: String, confirm: String, _ browser: Browser) async throws {
+        try await browser.click(.button, "Disks")
         try await browser.click(.button, action)
         try await browser.click(.button, confirm)
     }

@@ -19,7 +19,7 @@ extension ConsoleTests {
                 let (client, name) = (try stage.client("n1"), VMName(unchecked: "desk1"))
                 try await stage.visit("create-machine")
                 try await browser.click(.radio, "Windows 11")
-                try await browser.write(name.rawValue, into: "Name")
+                try await browser.write("DESK1", into: "Name")
                 try await browser.give(file: iso, to: "Upload an ISO file")
                 try await browser.wait(until: "the image is selected", "find('list', 'Installation media').value === 'win11-x64'")
                 try await browser.see("Switch to virtio")
@@ -28,6 +28,7 @@ extension ConsoleTests {
                 try await browser.write("4096", into: "Memory")
                 try await browser.see("No node can start this VM. It needs 4 TiB of memory")
                 try await browser.write("256 MiB", into: "Memory")
+                try await browser.see("This overcommits")
                 try await browser.write("64 MiB", into: "Disk size")
                 try await browser.choose("csv1", from: "Volume")
                 try await browser.click(.button, "Next")
@@ -40,12 +41,12 @@ extension ConsoleTests {
                 #expect(vm.disks.map(\.bus) == [.sata] && vm.interfaces.map(\.model) == [.e1000e])
                 #expect(vm.cdroms?.map(\.image?.rawValue) == ["win11-x64"])
                 try await stage.visit("images")
-                try await browser.see(row: "win11-x64", name.rawValue)
+                try await browser.see(row: "Win11_x64", "DESK1")
                 try await stage.stop(name.rawValue)
                 try await client.call(Endpoints.purgeMachine, name)
-                try await browser.click(.button, "Remove the image win11-x64")
+                try await browser.click(.button, "Remove the image Win11_x64")
                 try await browser.click(.button, "Remove")
-                try await browser.wait(until: "the image is removed", "rows(['win11-x64']).length === 0")
+                try await browser.wait(until: "the image is removed", "rows(['Win11_x64']).length === 0")
             }
         }
 

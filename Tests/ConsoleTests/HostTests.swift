@@ -15,10 +15,10 @@ struct HostTests {
             try await browser.see(row: "br0", "Bridge")
             try await shares(stage, browser)
 
-            try await stage.open("storage")
-            try await browser.click(.button, "Remove volume csv1")
+            try await stage.open("storage/csv1")
+            try await browser.click(.button, "Remove volume…")
             try await browser.click(.button, "Remove")
-            try await browser.see("0 volumes on", within: .seconds(60))
+            try await browser.see("The cluster has no volume.", within: .seconds(60))
             try await stage.open("add-volume")
             try await browser.see("Empty volume csv1, not used by this cluster")
         }

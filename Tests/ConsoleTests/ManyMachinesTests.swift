@@ -29,6 +29,15 @@ extension ConsoleTests {
                 try await browser.see(row: "m123")
                 print("    typing: \(Int(work / Double(letters.count))) ms of work for a letter")
 
+                try await browser.click(.button, "Untagged")
+                let expansion = try await browser.work {
+                    try await browser.click(.button, "Show all 1,000")
+                    try await browser.draw(until: "document.querySelectorAll('.tag-group a').length === 1000")
+                }
+                print("    tree: \(Int(expansion)) ms of work to show all VMs")
+                try await browser.click(.link, "m777")
+                try await browser.see("All events for m777")
+
                 // Other stories need the processor.
                 try await browser.closePage()
                 try await stage.node("n6").powerOff()

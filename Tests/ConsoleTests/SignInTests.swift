@@ -11,7 +11,7 @@ extension ConsoleTests {
             try await story(expecting: ["/v1/session"]) { stage, browser in
                 try await browser.forgetCookies()
                 try await stage.open("nodes")
-                try await browser.see("Failover Cluster Manager")
+                try await browser.see("Apus console")
                 try await stage.signIn(password: "wrong")
                 try await browser.wait(until: "it says why not", "document.querySelector('[role=\"alert\"]')?.textContent")
                 try await browser.picture("sign-in refused")

@@ -22,7 +22,7 @@ struct VolumeTests {
     func nfs() async throws {
         try await ConsoleStage.withCluster(nodes: 2, storage: .nfs, volume: nil) { stage, browser in
             try await addNFS(stage, browser)
-            try await browser.click(.link, "Grow data")
+            try await browser.click(.link, "Grow…")
             try await browser.write("96M", into: "New size")
             try await browser.click(.button, "Grow")
             try await browser.see("96 MiB used", within: .seconds(60))
@@ -57,6 +57,7 @@ struct VolumeTests {
         try await browser.click(.button, "Add volume")
         try await browser.see("Volume data was added.", within: .seconds(60))
         try await browser.click(.link, "Close")
+        try await browser.click(.link, "data")
         try await browser.see("NFS file \(LabShare.name.mountPoint)/apus-volumes/data.img")
     }
 
@@ -84,24 +85,26 @@ struct VolumeTests {
         try await browser.click(.button, "Add volume")
         try await browser.see("Volume ceph1 was added.", within: .seconds(60))
         try await browser.click(.link, "Close")
+        try await browser.click(.link, "ceph1")
         try await browser.see("Ceph image apus/ceph1")
+        try await stage.open("storage/data")
     }
 
     private func change(_ stage: ConsoleStage, _ browser: Browser) async throws {
-        try await browser.click(.link, "Grow data")
+        try await browser.click(.link, "Grow…")
         try await browser.write("96M", into: "New size")
         try await browser.click(.button, "Grow")
         try await browser.see("96 MiB used", within: .seconds(60))
-        try await browser.click(.link, "Drain data")
+        try await browser.click(.link, "Drain…")
         try await browser.choose("ceph1", from: "Destination")
         try await browser.click(.button, "Drain")
-        try await browser.see("Draining: accepts no new VMs", within: .seconds(60))
+        try await browser.see("It accepts no new VMs", within: .seconds(60))
         let client = try stage.client("n1")
         let destination = try await client.disks().first { $0.backend?.kind == .ceph }?.id
         #expect(try await eventually(within: 60) { try await client.machines().first?.machine.ownershipSlot.disk == destination })
         try await browser.picture("volumes")
-        try await browser.click(.button, "Remove volume data")
+        try await browser.click(.button, "Remove volume…")
         try await browser.click(.button, "Remove")
-        try await browser.see("1 volume on 1 disk.", within: .seconds(60))
+        try await browser.see("1 volume: ", within: .seconds(60))
     }
 }

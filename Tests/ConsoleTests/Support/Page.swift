@@ -6,10 +6,10 @@ struct Page: CustomStringConvertible, Sendable {
     var description: String { address.isEmpty ? "overview" : address.replacing("/", with: " ").replacing("?machines=", with: " ") }
 
     static let all = [
-        "", "machines", "machines/web1", "machines/web1/change", "machines/web1/clone", "machines/web1/policy", "machines/web1/serial",
+        "", "machines", "machines/web1", "machines/web1/options", "machines/web1/clone", "machines/web1/policy", "machines/web1/serial",
         "create-machine", "deleted-machines", "import", "imports", "move?machines=web1",
         "nodes", "nodes/n1", "nodes/n1/drain", "nodes/n1/fencing", "add-node", "fencing", "balance", "backups", "quorum", "storage",
-        "add-volume", "connect-san", "create-backup-plan", "machines/web1/backups",
+        "storage/csv1", "add-volume", "connect-san", "create-backup-plan", "machines/web1/backups",
         "images", "add-image", "networks", "events", "reports", "validate", "users", "users/anna/change", "users/anna/token", "add-user",
         "receivers", "directory", "edit-directory",
         "add-receiver", "password", "maintenance", "update-hosts", "restore", "machines/nobody",
