@@ -20,9 +20,9 @@ extension ConsoleTests {
                 try await browser.click(.field, "Affinity group")
                 try await browser.tab(to: "Start after")
                 for _ in 1...2 { try await browser.press(.down) }
-                try await browser.click(.button, "Add another VM")
-                try await browser.wait(
-                    until: "one dependency is listed", "document.querySelectorAll('.hint [aria-label^=Remove]').length === 1")
+                try await browser.press(.enter)
+                try await browser.press(.escape)
+                try await browser.wait(until: "one dependency is listed", "document.querySelectorAll('.picked .chip').length === 1")
 
                 for node in try await stage.client("n1").nodes() where node.name.rawValue != "n1" {
                     try await browser.click(.checkbox, "Possible owner \(node.name)")

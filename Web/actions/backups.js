@@ -4,6 +4,8 @@ import { route } from '../state/calls.js'
 import { order } from '../state/orders.js'
 import { previewImpact } from '../state/protection-impact.js'
 import { refusal } from '../state/session.js'
+import { current } from '../state/store.js'
+import { hasName } from '../words/names.js'
 import { checkAction } from './repositories.js'
 
 /**
@@ -49,7 +51,9 @@ async function restoreByName() {
     title: 'Restore a VM', yes: 'Find backup', field: { label: 'VM name' },
     text: 'Enter the name of an existing or a deleted VM. The next page shows its newest backup.',
   })
-  if (name !== undefined) go(pageOf('machines', name.trim(), 'restore'))
+  if (name === undefined) return
+  const vm = [...current().cluster.machines.values()].find(({ machine }) => hasName(machine.definition, name.trim()))
+  go(pageOf('machines', vm?.machine.definition.name ?? name.trim(), 'restore'))
 }
 
 /** @param {string} name @param {string} repository */

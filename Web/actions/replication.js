@@ -1,4 +1,5 @@
 import { ask } from '../parts/question.js'
+import { vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { call, route } from '../state/calls.js'
 import { order } from '../state/orders.js'
@@ -48,7 +49,7 @@ export function replicaActions({ name, role, site, uncommittedFailover }, sessio
   const action = (label, question, title, send) =>
     ({ label, reason, isDangerous: question.isDangerous, run: () => confirm(question, title, send, reload) })
   const commit = action('Commit failover…', {
-    title: `Commit the failover of ${name}?`, yes: 'Commit', isDangerous: true,
+    title: `Commit the failover of ${vmLabel(name)}?`, yes: 'Commit', isDangerous: true,
     text: 'The VM keeps its current disks. Its recovery points at this site are deleted, except pinned ones.',
   }, `Committing the failover of ${name}`, () => failoverRequest(selection, 'commit'))
   switch (role) {
@@ -65,29 +66,30 @@ export function replicaActions({ name, role, site, uncommittedFailover }, sessio
       { label: 'Edit replication…', key: 'e', to: pageOf('replicate', `vm:${name}`), reason },
       { label: `Move to ${site}…`, to: pageOf('site-move', name), reason },
       action('Confirm ownership…', {
-        title: `Confirm that this site owns ${name}?`, yes: 'Confirm', isDangerous: true,
+        title: `Confirm that this site owns ${vmLabel(name)}?`, yes: 'Confirm', isDangerous: true,
         text: `The VM can then start while site ${site} is unreachable. If that site has taken it over, the VM runs at both sites.`,
       }, `Confirming ownership of ${name}`, () => failoverRequest(selection, 'confirm')),
       action('Stop replication…', {
-        title: `Stop the replication of ${name}?`, yes: 'Stop', isDangerous: true,
+        title: `Stop the replication of ${vmLabel(name)}?`, yes: 'Stop', isDangerous: true,
         text: `The replica stays at site ${site} until you delete it there. It becomes stale, and a failover of all VMs skips it.`,
       }, `Removing the replication of ${name}`, () => call('POST', route('replicas', 'remove'), { selection })),
     ]
     case 'replica': return [
       ...failoverActions(name, session),
       action('Delete replica…', {
-        title: `Delete the replica ${name}?`, yes: 'Delete', isDangerous: true, field: { label: `Type "${name}" to confirm.`, mustBe: name },
+        title: `Delete the replica ${vmLabel(name)}?`, yes: 'Delete', isDangerous: true,
+        field: { label: `Type "${vmLabel(name)}" to confirm.`, mustBe: vmLabel(name) },
         text: `Site ${site} cannot create a new replica until this one is purged or its retention period ends. Until then, `
           + 'you can undelete the replica with its recovery points.',
       }, `Removing the replication of ${name}`, () => call('POST', route('replicas', 'remove'), { selection, deletesReplicas: true })),
     ]
     case 'superseded': return [...uncommittedFailover ? [commit] : [], action('Fail back…', {
-      title: `Fail back ${name}?`, yes: 'Start failback',
+      title: `Fail back ${vmLabel(name)}?`, yes: 'Start failback',
       text: `This copy becomes a replica of the VM at site ${site}. Its current disks are kept as a pinned recovery point. `
         + `To run the VM here again, move it from site ${site} afterward.`,
     }, `Failing back ${name}`, () => failoverRequest(selection, 'failback'))]
     case 'test': return [{
-      ...action('End test…', { title: `End the test of ${name}?`, yes: 'Delete copy', text: 'The test copy is powered off and deleted.' },
+      ...action('End test…', { title: `End the test of ${vmLabel(name)}?`, yes: 'Delete copy', text: 'The test copy is powered off and deleted.' },
         `Removing test copies of ${name}`, () => failoverRequest(selection, 'test', 'stop')),
       reason: refusal(session, 'operator'),
     }]
@@ -120,7 +122,7 @@ export const removeRule = (tag, reload) => confirm({
 
 /** @param {string} name @param {RecoveryPoint} point @param {() => void} reload */
 export const deletePoint = (name, { id, capturedAt }, reload) => confirm({
-  title: `Delete the recovery point of ${name} from ${moment(capturedAt)}?`, yes: 'Delete', isDangerous: true,
+  title: `Delete the recovery point of ${vmLabel(name)} from ${moment(capturedAt)}?`, yes: 'Delete', isDangerous: true,
   text: 'A pinned point can be the only copy of writes that were never replicated.',
 }, `Deleting a recovery point of ${name}`, () => call('DELETE', route('machines', name, 'recovery-points', id)), reload)
 

@@ -1,3 +1,5 @@
+import { shownName } from '../words/names.js'
+
 /**
  * Whether the role of a VM allows it to run at this site.
  * @param {VMStatus} machine
@@ -40,5 +42,5 @@ export function scopeOptions(machines, otherTags = []) {
   const tags = [...new Set([...definitions.flatMap(({ tags }) => tags ?? []), ...otherTags])].sort()
   /** @type {(value: string, title: string) => [string, string]} */
   const option = (value, title) => [value, title]
-  return [...definitions.map(({ name }) => option(`vm:${name}`, name)), ...tags.map(tag => option(`tag:${tag}`, `VMs with the tag ${tag}`))]
+  return [...definitions.map(vm => option(`vm:${vm.name}`, shownName(vm))), ...tags.map(tag => option(`tag:${tag}`, `VMs with the tag ${tag}`))]
 }

@@ -3,6 +3,7 @@ import { ComplaintList } from '../parts/lists.js'
 import { linkLabel } from '../state/adapters.js'
 import { inImportWizard } from '../words/imports.js'
 import { firmwareOf } from '../words/machine-fields.js'
+import { shownName } from '../words/names.js'
 import { bytes, counted, listed, mebibytes } from '../words/numbers.js'
 
 /**
@@ -23,9 +24,9 @@ export function ImportPlan({ entry: { label, preview }, problems }) {
 
 /** @param {{ preview: ImportPreview }} props */
 function Summary({ preview: { definition, networks, hardware } }) {
-  const { name, vcpus, memoryMiB, disks } = definition
+  const { vcpus, memoryMiB, disks } = definition
   return h('dl.facts',
-    h('dt', 'Name'), h('dd', name),
+    h('dt', 'Name'), h('dd', h('bdi', shownName(definition))),
     h('dt', 'Hardware'), h('dd', `${counted(vcpus, 'vCPU')}, ${mebibytes(memoryMiB)}, ${firmwareOf(definition)}`),
     h('dt', 'Disks'), h('dd', listed(disks.map(({ name, byteCount, isThin }) =>
       `${name} (${byteCount ? bytes(byteCount) : 'size of its image'}${isThin ? ', thin' : ''})`)) || 'None'),

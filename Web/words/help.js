@@ -94,7 +94,7 @@ export const helpSections = {
   'site-failover': 'site-runbook.md',
 
   tasks: 'tasks.md',
-  events: 'monitoring.md#notifications',
+  events: 'console.md#find-out-what-happened',
   audit: 'security.md#audit-log',
   receivers: 'monitoring.md#notifications',
   'add-receiver': 'monitoring.md#notifications',
