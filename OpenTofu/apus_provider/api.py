@@ -45,6 +45,7 @@ class ApplyRequest(TypedDict):
 
 class Step(TypedDict):
     action: str
+    name: str
     summary: str
     changes: list[str]
     outcome: str
@@ -54,6 +55,8 @@ class Step(TypedDict):
 
 
 class ProtectionLoss(TypedDict):
+    vm: NotRequired[str]
+    protection: str
     message: str
 
 
@@ -66,11 +69,14 @@ class ApplyReport(TypedDict):
 class Adapter(TypedDict):
     name: str
     mac: str
+    network: NotRequired[str]
+    ruleSets: NotRequired[list[str]]
 
 
 class Definition(TypedDict):
     id: str
     name: str
+    displayName: NotRequired[str]
     interfaces: list[Adapter]
     isTemplate: NotRequired[bool]
 
@@ -143,6 +149,7 @@ class Disk(TypedDict):
 
 class Image(TypedDict):
     name: str
+    displayName: NotRequired[str]
     volume: str
     byteCount: int
     digest: NotRequired[str]

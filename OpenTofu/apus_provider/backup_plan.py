@@ -1,7 +1,7 @@
 """The resource apus_backup_plan."""
 
 from .resource import Instance, Resource
-from .schema import Attribute, Values
+from .schema import Attribute, Document, Values
 
 
 class BackupPlan(Resource):
@@ -9,7 +9,7 @@ class BackupPlan(Resource):
     noun = "backup plan"
     description = "A backup plan. Destroying it keeps the existing backups."
     settings = (
-        Attribute("name", "string", "Name of the plan. A change replaces the plan.", "required"),
+        Attribute("name", "string", "Name of the plan.", "required"),
         Attribute("repository", "string", "Location of the repository, without credentials.", "required"),
         Attribute("vms", "string", "Names of the VMs to back up. The default is all VMs.", collection="list", can_be_empty=False),
         Attribute("tag", "string", "Tag that the VMs must have."),
@@ -31,9 +31,15 @@ class BackupPlan(Resource):
         Attribute("allowExpiry", "bool", "Whether a change may make existing backups expire.", "option"),
         Attribute("id", "string", "Name of the plan.", "output"),
     )
+    # A plan usually refers to its VMs, so OpenTofu deletes them only afterward.
+    deletion_delay = 0
 
     def is_forced(self, config: Values, prior: Instance | None) -> bool:
         return config["allow_expiry"] is True
 
-    def explain(self, message: str) -> str:
-        return super().explain(message).replace("use --force", "set allow_expiry = true")
+    def documents(self, config: Values, prior: Instance | None) -> list[Document]:
+        document, *deletions = super().documents(config, prior)
+        # The node regards a renamed plan as new, and would give it its own time zone.
+        if prior is not None and deletions and prior.snapshot["time_zone"]:
+            document.setdefault("timeZone", prior.snapshot["time_zone"])
+        return [document, *deletions]

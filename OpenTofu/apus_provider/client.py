@@ -5,6 +5,7 @@ import re
 import ssl
 import threading
 import time
+from collections.abc import Sequence
 from http.client import HTTPException, HTTPSConnection
 from typing import Any, cast
 from urllib.parse import quote, urlsplit
@@ -31,6 +32,12 @@ class NodeError(ApusError):
     """A node did not respond or has no quorum. Another node might serve the request."""
 
 
+def pause(stopping: threading.Event, seconds: float) -> None:
+    """Waits, and raises an error if OpenTofu is interrupted."""
+    if stopping.wait(seconds):
+        raise ApusError("The operation was interrupted. Its task can still finish in the cluster. Run the command again.")
+
+
 class Client:
     """Sends requests to a node that has quorum. It follows no redirects, so only the listed nodes receive the token."""
 
@@ -51,13 +58,17 @@ class Client:
         self._lock = threading.Lock()
         self._node: str | None = None
         self._has_connected = False
+        self._accepted: list[str] = []
 
     def accept_losses(self, protections: list[str]) -> None:
         """Lets all later requests lower these protections."""
         if not all(re.fullmatch(r"[a-z-]+", name or "") for name in protections):
             raise ApusError('accept_loss must list names of protections, such as ["backup", "firewall"].')
-        if protections:
-            self._headers["Apus-Accept-Loss"] = ",".join(protections)
+        self._accepted = protections
+
+    def accepts(self, loss: api.ProtectionLoss) -> bool:
+        """Whether the user has accepted a loss. The loss of all backups includes that of one plan."""
+        return loss["protection"] in self._accepted or loss["protection"] == "backup-plan" and "backup" in self._accepted
 
     def call(self, route: api.Route[api.Body, api.Reply], body: api.Body, name: str = "") -> api.Reply:
         """Sends a request that is safe to repeat, and repeats it on another node if its node fails."""
@@ -68,11 +79,14 @@ class Client:
                 self.sleep(1)
         return self.call_once(route, body, name)
 
-    def call_once(self, route: api.Route[api.Body, api.Reply], body: api.Body, name: str = "") -> api.Reply:
-        """Sends a request and waits for its task. After a NodeError, the request might have taken effect."""
+    def call_once(self, route: api.Route[api.Body, api.Reply], body: api.Body, name: str = "", losses: Sequence[str] = ()) -> api.Reply:
+        """Sends a request and waits for its task. After a NodeError, the request might have taken effect.
+
+        `losses` are the protections that this request may lower in addition to the accepted ones.
+        """
         url = self._select_node()
         try:
-            status, reply = self._send(url, route, body, name, REQUEST_TIMEOUT)
+            status, reply = self._send(url, route, body, name, REQUEST_TIMEOUT, losses)
             return cast(api.Reply, self._wait(url, reply) if status == 202 else reply)
         except NodeError:
             with self._lock:
@@ -83,8 +97,7 @@ class Client:
 
     def sleep(self, seconds: float) -> None:
         """Waits, and raises an error if OpenTofu is interrupted."""
-        if self._stopping.wait(seconds):
-            raise ApusError("The operation was interrupted. Its task can still finish in the cluster. Run the command again.")
+        pause(self._stopping, seconds)
 
     def _select_node(self) -> str:
         """A node without quorum can have an old configuration, in which an existing VM would look deleted."""
@@ -127,13 +140,17 @@ class Client:
             elif time.monotonic() - advanced > self.timeout:
                 raise ApusError(f"The task made no progress for {self.timeout} s. See: apus task show {task['id'].lower()}")
 
-    def _send(self, url: str, route: api.Route[Any, Any], body: object, name: str, timeout: float) -> tuple[int, Any]:
+    def _send(
+        self, url: str, route: api.Route[Any, Any], body: object, name: str, timeout: float, losses: Sequence[str] = ()
+    ) -> tuple[int, Any]:
+        accepted = ",".join([*self._accepted, *losses])
+        headers = {**self._headers, "Apus-Accept-Loss": accepted} if accepted else self._headers
         path = re.sub(r"{\w+}", quote(name, safe=""), route.path)
         connection = HTTPSConnection(*self._addresses[url], timeout=CONNECT_TIMEOUT, context=self._context)
         try:
             connection.connect()
             connection.sock.settimeout(timeout)
-            connection.request(route.method, path, None if body is None else json.dumps(body), self._headers)
+            connection.request(route.method, path, None if body is None else json.dumps(body), headers)
             response = connection.getresponse()
             data = response.read()
         except ssl.SSLCertVerificationError as error:

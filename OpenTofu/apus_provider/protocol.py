@@ -5,6 +5,7 @@ The servicer of that package does not plan creations, and passes on neither the 
 
 import json
 import os
+import re
 import threading
 from collections.abc import Callable
 from typing import Any
@@ -12,14 +13,16 @@ from typing import Any
 import msgpack
 from tf.gen import tfplugin_pb2 as pb
 
+from . import command
 from .backup_plan import BackupPlan
 from .client import ApusError, Client
 from .cluster import Cluster
 from .data_sources import DATA_SOURCES
 from .network import Network
-from .resource import Instance, PartialCreation, Resource
+from .resource import Instance, PartialCreation, Plan, Resource
 from .rule_set import RuleSet
-from .schema import UNKNOWN, Attribute, Attributes, conform, has_unknown
+from .run import Fate, Run
+from .schema import UNKNOWN, Attribute, Attributes, Values, conform, has_unknown
 from .vm import VM
 
 RESOURCES: dict[str, type[Resource]] = {"apus_vm": VM, "apus_network": Network, "apus_rule_set": RuleSet, "apus_backup_plan": BackupPlan}
@@ -42,6 +45,7 @@ class Provider:
 
     def __init__(self) -> None:
         self.stopping = threading.Event()
+        self._run = Run(command.current(), self.stopping)
         self._cluster: Cluster | None = None
 
     def handlers(self) -> dict[str, Callable[[Any, Any], Any]]:
@@ -54,7 +58,7 @@ class Provider:
             **dict.fromkeys(("ValidateProviderConfig", "ValidateResourceConfig", "ValidateDataResourceConfig"), lambda *_: {}),
             "GetFunctions": lambda *_: {},
         }
-        return {name: _handler(name, method) for name, method in methods.items()}
+        return {name: _handler(name, method, self._run) for name, method in methods.items()}
 
     @property
     def cluster(self) -> Cluster:
@@ -67,6 +71,7 @@ class Provider:
             "provider": _schema(PROVIDER, "Manages an Apus cluster."),
             "resource_schemas": {name: _schema(kind.settings + kind.others, kind.description) for name, kind in RESOURCES.items()},
             "data_source_schemas": {name: _schema(source.attributes, source.description) for name, source in SOURCES.items()},
+            "server_capabilities": {"plan_destroy": True},
         }
 
     def _configure(self, request: Any, warnings: Warnings) -> Fields:
@@ -80,12 +85,15 @@ class Provider:
                 raise ApusError("timeout must be a positive number of seconds.")
             client = Client(urls, token, ca_path, timeout, self.stopping)
             client.accept_losses(config["accept_loss"] or os.environ.get("APUS_ACCEPT_LOSS", "").replace(",", " ").split())
-            self._cluster = Cluster(client)
+            self._cluster = Cluster(client, self._run)
         return {}
 
     def _upgrade(self, request: Any, warnings: Warnings) -> Fields:
         kind = RESOURCES[request.type_name]
-        return {"upgraded_state": _encode(conform(kind.settings + kind.others, json.loads(request.raw_state.json)))}
+        values = conform(kind.settings + kind.others, json.loads(request.raw_state.json))
+        # OpenTofu sends this request for every object in its state, also without a refresh.
+        self._run.fates.setdefault((kind.kind, values["id"]), Fate.UNDECIDED)
+        return {"upgraded_state": _encode(values)}
 
     def _read(self, request: Any, warnings: Warnings) -> Fields:
         resource = RESOURCES[request.type_name](self.cluster, warnings)
@@ -94,14 +102,30 @@ class Provider:
     def _plan(self, request: Any, warnings: Warnings) -> Fields:
         resource = RESOURCES[request.type_name](self.cluster, warnings)
         config = _decode(request.config)
-        if _decode(request.prior_state) is None:
-            plan = resource.plan_creation(config)
-        else:
-            plan = resource.plan_update(config, _instance(resource, request.prior_state, request.prior_private))
+        prior = None if _decode(request.prior_state) is None else _instance(resource, request.prior_state, request.prior_private)
+        private: Fields = {**json.loads(request.prior_private or "{}"), "deleted_vms": []}
+        try:
+            if prior is None:
+                # For a replacement, OpenTofu passes on the private state of the update that it has planned first.
+                plan = resource.plan_creation(config, private.get("id"))
+            elif config is not None:
+                plan, private["id"] = resource.plan_update(config, prior), prior.values["id"]
+            else:
+                private["deleted_vms"] = resource.plan_deletion(prior)
+        except ApusError as error:
+            # OpenTofu discards the creations and updates that it plans before a destroy. The other deletions must not depend on this one.
+            if not self._run.command.is_destroy:
+                raise
+            warnings.append(_summary_and_detail(error))
+            private["deleted_vms"] = self._run.identities("vm", Fate.DELETED)
+            if config is not None:
+                plan = Plan(_unchecked(resource, config, prior))
+        if config is None:
+            return {"planned_state": _encode(None), "planned_private": json.dumps(private).encode()}
         paths = [pb.AttributePath(steps=[pb.AttributePath.Step(attribute_name=name)]) for name in plan.replaced]
         # OpenTofu applies `ignore_changes` only to the configuration that it sends with a plan, so the apply must use this one.
         # It plans again just before the apply, when all values are known.
-        private = {**json.loads(request.prior_private or "{}"), "config": None if has_unknown(config) else config}
+        private["config"] = None if has_unknown(config) else config
         return {"planned_state": _encode(plan.values), "planned_private": json.dumps(private).encode(), "requires_replace": paths}
 
     def _apply(self, request: Any, warnings: Warnings) -> Fields:
@@ -109,15 +133,18 @@ class Provider:
         plan = _decode(request.planned_state)
         config: Any = None if plan is None else json.loads(request.planned_private)["config"]
         prior = None if _decode(request.prior_state) is None else _instance(resource, request.prior_state, request.planned_private)
+        result: Instance | None = None
         try:
             if prior is None:
-                return _state(resource.create(config, plan))
-            if plan is not None:
-                return _state(resource.update(config, plan, prior))
-            resource.delete(prior)
-            return _state(None)
+                result = resource.create(config, plan)
+            elif plan is not None:
+                result = resource.update(config, plan, prior)
+            else:
+                resource.delete(prior)
         except (ApusError, OSError) as error:
             return {**_state(error.instance if isinstance(error, PartialCreation) else prior), "error": error}
+        self._run.count_change()
+        return _state(result)
 
     def _import(self, request: Any, warnings: Warnings) -> Fields:
         state = _state(RESOURCES[request.type_name](self.cluster, warnings).import_object(request.id))
@@ -126,31 +153,43 @@ class Provider:
 
     def _read_data(self, request: Any, warnings: Warnings) -> Fields:
         source = SOURCES[request.type_name]
-        return {"state": _encode({source.key: {item["name"]: item for item in source.read(self.cluster)}})}
+        return {"state": _encode(source.values(self.cluster))}
 
     def _stop(self, request: Any, warnings: Warnings) -> Fields:
         self.stopping.set()
         return {}
 
 
-def _handler(name: str, method: Callable[[Any, Warnings], Fields]) -> Callable[[Any, Any], Any]:
+def _handler(name: str, method: Callable[[Any, Warnings], Fields], run: Run) -> Callable[[Any, Any], Any]:
     """Turns errors and warnings into diagnostics. A method that must return a state with its error puts it in the field `error`."""
 
     def handle(request: Any, context: Any) -> Any:
         warnings: Warnings = []
         try:
-            fields = method(request, warnings)
+            with run.request():
+                fields = method(request, warnings)
         except (ApusError, OSError) as error:
             fields = {"error": error}
         diagnostics = [pb.Diagnostic(severity=pb.Diagnostic.WARNING, summary=summary, detail=detail) for summary, detail in warnings]
         if "error" in fields:
-            # OpenTofu does not wrap the summary, so it gets only the first sentence.
-            message = str(fields.pop("error"))
-            summary, _, detail = message.replace(". ", ".\n", 1).partition("\n")
+            summary, detail = _summary_and_detail(fields.pop("error"))
             diagnostics.append(pb.Diagnostic(severity=pb.Diagnostic.ERROR, summary=summary, detail=detail))
         return getattr(pb, name).Response(**fields, **({"diagnostics": diagnostics} if diagnostics else {}))
 
     return handle
+
+
+def _summary_and_detail(error: Exception) -> tuple[str, str]:
+    """OpenTofu does not wrap the summary, so it gets only the first sentence."""
+    summary, *detail = re.split(r"(?<=\.) |\n", str(error), maxsplit=1)
+    return summary, "".join(detail)
+
+
+def _unchecked(resource: Resource, config: Values, prior: Instance | None) -> Values:
+    """Returns values that OpenTofu accepts as the plan of any configuration."""
+    if prior is None:
+        return {**config, **{item.name: UNKNOWN for item in resource.others if item.role == "output"}}
+    return resource.with_options({**prior.values, **{name: value for name, value in config.items() if value is not None}}, config)
 
 
 def _schema(attributes: Attributes, description: str) -> Any:
@@ -171,13 +210,15 @@ def _attribute(attribute: Attribute) -> Any:
 
 def _instance(resource: Resource, state: Any, private: bytes) -> Instance:
     values = _decode(state)
-    return Instance(values, conform(resource.settings, json.loads(private or "{}").get("snapshot", values)))
+    stored = json.loads(private or "{}")
+    return Instance(values, conform(resource.settings, stored.get("snapshot", values)), stored.get("deleted_vms", []))
 
 
 def _state(instance: Instance | None) -> Fields:
     if instance is None:
         return {"new_state": _encode(None)}
-    return {"new_state": _encode(instance.values), "private": json.dumps({"snapshot": instance.snapshot}).encode()}
+    private = {"snapshot": instance.snapshot, "deleted_vms": instance.deleted_vms}
+    return {"new_state": _encode(instance.values), "private": json.dumps(private).encode()}
 
 
 def _decode(value: Any) -> Any:

@@ -4,6 +4,7 @@ The state keeps the user's spelling, such as `2048MiB`. A snapshot has the node'
 These functions compare only snapshots with each other, so they need to know nothing about the settings.
 """
 
+from collections.abc import Callable
 from typing import Any
 
 from .schema import UNKNOWN, has_unknown
@@ -37,13 +38,29 @@ def planned(config: Any, state: Any, old: Any, new: Any) -> Any:
     return config
 
 
-def undecided(config: Any, state: Any) -> Any:
-    """Plans the configured values while the node cannot compare them. An omitted value might be kept or reset, so it is unknown."""
+def undecided(config: Any, state: Any, is_equivalent: Callable[[Any], bool]) -> Any:
+    """Plans the values while the node cannot preview the whole change. An omitted value might be kept or reset, so it is unknown.
+
+    OpenTofu plans again during the apply, and requires the same known values. Like `planned`, this function therefore keeps the state's
+    value if the configured one is only another spelling. `is_equivalent` returns whether a value can replace `state` without an effect.
+    """
+
+    def part(key: Any) -> Any:
+        def with_part(value: Any) -> bool:
+            return is_equivalent({**state, key: value} if isinstance(state, dict) else [*state[:key], value, *state[key + 1:]])
+
+        return undecided(config[key], state[key], with_part)
+
+    if config is None or state is None:
+        return UNKNOWN if config is None and state is not None else config
+    if not has_unknown(config) and (config == state or is_equivalent(config)):
+        return state
     if _are_objects(config, state):
-        return {name: undecided(value, state[name]) for name, value in config.items()}
+        return {name: part(name) for name in config}
     if _are_device_lists(config, state):
-        return [undecided(*pair) for pair in zip(config, state, strict=False)] + config[len(state):]
-    return UNKNOWN if config is None and state is not None else config
+        names = [str(device["name"]).lower() for device in state]
+        return [part(index) if names[index:index + 1] == [str(item["name"]).lower()] else item for index, item in enumerate(config)]
+    return config
 
 
 def assuming_unchanged(config: Any, state: Any) -> Any:

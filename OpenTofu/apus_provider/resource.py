@@ -1,13 +1,23 @@
 """The life cycle that all resources share. The node decides what a change means, through the operation behind `apus apply`."""
 
+import shlex
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from typing import ClassVar
+from typing import Any, ClassVar
 
 from . import api, reconcile
 from .client import ApusError, NodeError
 from .cluster import Cluster
+from .messages import Rejection, explain
+from .run import Fate
 from .schema import UNKNOWN, Attributes, Document, Values, from_yaml, has_unknown, to_document
 
+# The attributes whose value decides about the validity of no other attribute, or only of the listed ones.
+AFFECTED: dict[str, tuple[str, ...]] = {
+    **dict.fromkeys(("name", "description", "note", "cloud_init", "tags", "rules", "vms", "policy"), ()),
+    "networks": ("boot", "policy", "fault_tolerance")}
+# The attributes that have no effect on the protections of a VM.
+WITHOUT_PROTECTION = {"name", "description", "note", "cloud_init"}
 # How often a change is sent if nodes fail while they apply it.
 ATTEMPTS = 3
 
@@ -18,6 +28,8 @@ class Instance:
 
     values: Values
     snapshot: Values
+    # The UUIDs of VMs that this run deletes, possibly after this object.
+    deleted_vms: list[str] = field(default_factory=list)
 
 
 @dataclass
@@ -46,10 +58,15 @@ class Resource:
     settings: ClassVar[Attributes]
     # The options and outputs, including `id`.
     others: ClassVar[Attributes]
+    # How long a deletion waits for that of the VMs that the object protects, as a share of the quiet time.
+    deletion_delay: ClassVar[float] = 0.5
 
     def __init__(self, cluster: Cluster, warnings: list[tuple[str, str]]) -> None:
         self.cluster = cluster
+        self.run = cluster.run
         self.warnings = warnings
+        # Identifies the resource in claims. OpenTofu sends two requests to plan a replacement.
+        self.owner: object = self
 
     def import_object(self, name: str) -> Instance:
         snapshot = self.snapshot(name.lower())
@@ -61,48 +78,79 @@ class Resource:
         """Returns None if the object has been deleted."""
         self.confirm_managed(prior)
         snapshot = self.snapshot(prior.values["id"])
-        return None if snapshot is None else Instance(reconcile.refreshed(prior.values, prior.snapshot, snapshot), snapshot)
+        if snapshot is None:
+            return None
+        # OpenTofu refreshes this object after the VMs that it refers to, but deletes it before them.
+        deleted_vms = self.run.identities("vm", *Fate) if self.run.command.is_full_destroy else []
+        return Instance(reconcile.refreshed(prior.values, prior.snapshot, snapshot), snapshot, deleted_vms)
 
-    def plan_creation(self, config: Values) -> Plan:
-        document = self.document(config)
-        if "name" in document:
-            self.check_name(document["name"].lower())
+    def plan_creation(self, config: Values, predecessor: str | None) -> Plan:
+        """`predecessor` is the ID of the object that the new one replaces, unless that object is tainted."""
+        name = self.document(config).get("name")
+        if predecessor is not None:
+            self.owner = predecessor
+            self.plan_replacement(predecessor, name)
+        if name is not None:
+            self.check_name(name)
         self.preview_creation(config)
         return Plan({**config, **{item.name: UNKNOWN for item in self.others if item.role == "output"}})
 
     def plan_update(self, config: Values, prior: Instance) -> Plan:
-        if config["name"] is UNKNOWN or config["name"].lower() != prior.values["id"]:
-            self.preview_creation(config)
-            return Plan({**config, "id": UNKNOWN}, ["name"])
+        old = self.owner = prior.values["id"]
+        self.run.fates[self.kind, old] = Fate.KEPT
+        identity = UNKNOWN if config["name"] is UNKNOWN else config["name"].lower()
+        if identity not in (old, UNKNOWN):
+            self.check_rename(old)
+            self.check_name(config["name"])
+            self.run.fates[self.kind, old] = Fate.DELETED
         report = self.preview_update(config, prior)
-        return Plan(self.with_options({**prior.values, **self.planned_settings(config, prior, report)}, config))
+        return Plan(self.with_options({**prior.values, **self.planned_settings(config, prior, report), "id": identity}, config))
+
+    def plan_deletion(self, prior: Instance) -> list[str]:
+        """Returns the UUIDs of the VMs that are known to be deleted by the same plan."""
+        self.record_deletion(prior)
+        if self.run.command.is_full_destroy:
+            self.run.fates.update({("vm", identity): Fate.DELETED for identity in prior.deleted_vms})
+        self.check_removal(prior.values["id"], "delete")
+        self.cluster.check_references()
+        return self.run.identities("vm", Fate.DELETED)
 
     def create(self, config: Values, plan: Values) -> Instance:
-        name = config["name"].lower()
-        self.cluster.claim(self.document(config))
-        self.cluster.discard_export()
-        marker = self.cluster.marker(self.kind, name)
-        if not marker.exists() and self.snapshot(name) is not None:
-            raise ApusError(self.conflict(name))
-        self.mark(name)
-        try:
-            return self.update(config, {**plan, "id": name}, None)
-        except ApusError as error:
-            # The node has rejected the request, so an object that gets this name later is foreign.
-            if error.code and not isinstance(error, NodeError) and self.snapshot(name) is None:
-                marker.unlink()
-            raise
+        return self.update(config, {**plan, "id": config["name"].lower()}, None)
 
     def update(self, config: Values, plan: Values, prior: Instance | None) -> Instance:
-        report = self.apply(self.document(config), config, prior)
+        name = plan["id"]
+        is_new = prior is None or name != prior.values["id"]
+        if is_new:
+            self.run.retry(lambda: self.reserve(name))
+            self.run.fates[self.kind, name] = Fate.KEPT
+        try:
+            report = self.apply(self.documents(config, prior), config, prior)
+        except Rejection:
+            # An object that gets this name later is foreign.
+            if is_new and self.snapshot(name) is None:
+                self.cluster.marker(self.kind, name).unlink()
+            raise
         # The steps are a better snapshot than the export, which could include a concurrent change.
-        snapshot = self.snapshot_after(report, self.snapshot(plan["id"]) or {})
+        snapshot = self.snapshot_after(report, self.snapshot(name) or {})
         if not snapshot:
-            raise ApusError("\n".join([f"The cluster did not create the {self.noun} {plan['id']}.", *report["notices"]]), "refused")
+            raise ApusError("\n".join([f"The cluster did not create the {self.noun} {name}.", *report["notices"]]), "refused")
         return Instance(reconcile.resolved(plan), snapshot)
 
     def delete(self, prior: Instance) -> None:
-        self.apply({"kind": self.kind, "name": prior.values["id"], "state": "absent"}, prior.values, None)
+        self.record_deletion(prior)
+        documents = [absent(self.kind, prior.values["id"])]
+        try:
+            self.apply(documents, prior.values, None, loss_share=self.deletion_delay)
+        except Rejection as error:
+            if error.code != "loss-not-accepted":
+                raise
+            # A VM that the same plan deletes has nothing to lose.
+            self.run.fates.update({("vm", identity): Fate.DELETED for identity in prior.deleted_vms})
+            losses = self.cluster.preview(documents, [], False, False).get("losses", [])
+            if self.unaccepted(losses)[0]:
+                raise
+            self.apply(documents, prior.values, None, sorted({loss["protection"] for loss in losses}))
         self.cluster.marker(self.kind, prior.values["id"]).unlink(missing_ok=True)
 
     # The differences between the resources
@@ -110,27 +158,40 @@ class Resource:
     def document(self, config: Values) -> Document:
         return {"kind": self.kind, **to_document(self.settings, config)}
 
+    def documents(self, config: Values, prior: Instance | None) -> list[Document]:
+        """The node renames an object by creating the new one before it deletes the old one, so its VMs stay protected."""
+        document = self.document(config)
+        if prior is None or document.get("name", "").lower() == prior.values["id"]:
+            return [document]
+        return [document, absent(self.kind, prior.values["id"])]
+
     def is_forced(self, config: Values, prior: Instance | None) -> bool:
         """Whether the request has the option `--force` of `apus apply`."""
         return False
 
-    def explain(self, message: str) -> str:
-        """Replaces the options of `apus apply` in a message of the node with attributes."""
-        return message.replace("--accept-loss ", "APUS_ACCEPT_LOSS=")
+    def existing(self, name: str) -> str | None:
+        """Returns the ID of the object that has this name."""
+        return None if self.snapshot(name.lower()) is None else name.lower()
 
-    def check_name(self, name: str) -> None:
-        """Warns if a new object has the name of an existing one. This is no error yet, because the plan might replace that object."""
-        if self.snapshot(name) is not None:
-            self.warn_about_name(name, name)
+    def exclusive_values(self, values: Values) -> list[str]:
+        """Describes the values, other than the name, that only one object can have."""
+        return []
+
+    def check_removal(self, identity: str, verb: str) -> None:
+        """Raises an error if the apply could not delete an object. `verb` is delete, rename or replace."""
+        self.check_deletion_losses(identity, [])
+
+    def check_rename(self, name: str) -> None:
+        """Raises an error if an update cannot give the object another name."""
 
     def preview_creation(self, config: Values) -> None:
-        self.preview(self.document(config), config, None)
+        self.preview(self.documents(config, None), config, None)
 
     def preview_update(self, config: Values, prior: Instance) -> api.ApplyReport | None:
-        return self.preview(self.document(reconcile.assuming_unchanged(config, prior.values)), config, prior)
+        return self.preview(self.documents(reconcile.assuming_unchanged(config, prior.values), prior), config, prior)
 
-    def tolerates_refusal(self, prior: Instance | None) -> bool:
-        """Whether a deletion in the same plan might remove the cause of a refusal."""
+    def is_resolved_by_plan(self, error: Rejection, config: Values) -> bool:
+        """Whether another change in the same plan removes the cause of a rejection."""
         return False
 
     def wait_until_settled(self, document: Document) -> None:
@@ -150,31 +211,119 @@ class Resource:
             current = {**current, **{name: value for name, value in after.items() if (name == "policy") == text.startswith("policy:")}}
         return current
 
-    def preview(self, document: Document, config: Values, prior: Instance | None) -> api.ApplyReport | None:
-        """Returns the steps, or None if the node cannot tell them before the apply."""
-        is_provisional = has_unknown(config) or any(planned.is_provisional for planned in self.cluster.dependencies(document))
+    def preview(self, documents: list[Document], config: Values, prior: Instance | None) -> api.ApplyReport | None:
+        """Returns the steps, or None if the node cannot determine them before the apply."""
+        document = documents[0]
+        dependencies = self.cluster.dependencies(document)
+        unknown = {name for name, value in config.items() if has_unknown(value)}
+        if any(planned.is_provisional for planned in dependencies):
+            unknown |= {name for name in ("networks", "from", "vms", "policy") if config.get(name)}
         try:
-            report = self.cluster.preview(document, config.get("restart") is True, self.is_forced(config, prior))
-        except ApusError as error:
-            is_tolerated = error.code == "refused" and self.tolerates_refusal(prior)
-            if not is_tolerated and not (is_provisional and error.code in ("invalid", "refused")):
-                raise ApusError(self.explain(str(error)), error.code) from error
-            if not is_provisional:
-                self.warn(document["name"], "the cluster refuses it unless this plan removes the cause", str(error))
-            self.cluster.remember(document, is_provisional=True)
+            report = self.cluster.preview(
+                documents, [planned.document for planned in dependencies], config.get("restart") is True, self.is_forced(config, prior))
+        except Rejection as error:
+            if error.code not in ("invalid", "refused"):
+                raise
+            # A dependency has passed its own plan.
+            certain = [problem for problem in error.problems if not problem.is_in_dependency and _is_certain(problem.attribute, unknown)]
+            if certain and not self.is_resolved_by_plan(Rejection(certain, error.code), config):
+                raise Rejection(certain, error.code) from error
+            self.remember(document, config, is_provisional=True)
             return None
-        if report["steps"]:
-            self.cluster.remember(document, is_provisional)
+        if report["steps"] or prior is None:
+            self.remember(document, config, is_provisional=bool(unknown))
+        self.check_losses(document["name"], report, is_complete=unknown <= WITHOUT_PROTECTION)
         self.report_notices(document["name"], report)
         return report
+
+    def remember(self, document: Document, config: Values, is_provisional: bool) -> None:
+        """Compares a change with those of the other resources, and records it for them."""
+        for value in self.exclusive_values(config):
+            self.claim(value)
+        self.cluster.remember(document, is_provisional)
+        self.cluster.check_references()
+
+    def claim(self, value: str) -> None:
+        if not self.run.claim(f"{self.kind} {value}".lower(), self.owner):
+            raise ApusError(f"Another {self.noun} in this configuration also has {value}. Change one of them.", "refused")
+
+    def check_name(self, name: str) -> None:
+        """Rejects the name of an existing object, unless this plan deletes that object first."""
+        self.claim(f"the name {name}")
+        identity = self.existing(name)
+        if identity is None:
+            return
+        if self.cluster.marker(self.kind, identity).exists():
+            self.warn(name, "an earlier apply has created it", "That apply was interrupted. This plan completes it.")
+            return
+        key = (self.kind, identity)
+        outcome = self.run.wait(lambda: self.run.fates.get(key) in (Fate.REPLACED, Fate.DELETED))
+        if not outcome and self.run.fates.get(key) is Fate.UNDECIDED:
+            # The object is tainted, so this resource replaces it.
+            self.plan_replacement(identity, name)
+        elif outcome is None:
+            self.warn(name, "the name is in use", f"The creation fails unless this plan deletes the other one. {self.conflict(name)}")
+        elif not outcome:
+            raise ApusError(self.conflict(name), "refused")
+
+    def plan_replacement(self, identity: str, new_name: str | None) -> None:
+        self.run.fates[self.kind, identity] = Fate.REPLACED
+        self.check_removal(identity, "replace" if (new_name or "").lower() == identity else "rename")
+
+    def record_deletion(self, prior: Instance) -> None:
+        self.run.fates[self.kind, prior.values["id"]] = Fate.DELETED
+        self.run.released.update(self.exclusive_values(prior.snapshot))
+
+    def check_deletion_losses(self, name: str, deleted_vms: list[str]) -> None:
+        """`deleted_vms` would prevent the deletion, but the plan deletes them first."""
+        report = self.cluster.preview([absent(self.kind, name)], [absent("vm", vm) for vm in deleted_vms], False, False)
+        self.check_losses(name, report, is_complete=True)
+
+    def check_losses(self, name: str, report: api.ApplyReport, is_complete: bool) -> None:
+        """Rejects the losses that the apply would reject. `is_complete` is False if unknown values could prevent them."""
+        losses = report.get("losses", [])
+        if accepted := [loss["message"] for loss in losses if self.cluster.client.accepts(loss)]:
+            self.warn(name, "this plan lowers a protection", "\n".join(accepted))
+        unaccepted, is_certain = self.unaccepted(losses)
+        if unaccepted:
+            protections = ",".join(sorted({loss["protection"] for loss in unaccepted}))
+            detail = "\n".join([*(loss["message"] for loss in unaccepted), f"To accept this, run with APUS_ACCEPT_LOSS={protections}."])
+            if is_complete and is_certain:
+                raise ApusError(f"The change of the {self.noun} {name} lowers a protection.\n{detail}", "loss-not-accepted")
+            self.warn(name, "the apply fails if it lowers a protection", detail)
+
+    def unaccepted(self, losses: list[api.ProtectionLoss]) -> tuple[list[api.ProtectionLoss], bool]:
+        """Returns the unaccepted losses of the VMs that the run keeps, and whether it certainly keeps them."""
+        losses = [loss for loss in losses if not self.cluster.client.accepts(loss)]
+        remaining, is_certain = self.cluster.remaining_vms([loss["vm"] for loss in losses if "vm" in loss], Fate.DELETED)
+        return [loss for loss in losses if "vm" not in loss or loss["vm"] in remaining], is_certain
 
     def planned_settings(self, config: Values, prior: Instance, report: api.ApplyReport | None) -> Values:
         configured = {item.name: config[item.name] for item in self.settings}
         state = {name: prior.values[name] for name in configured}
         if report is None:
-            return dict(reconcile.undecided(configured, state))
+            return {name: reconcile.undecided(value, state[name], self.comparison(prior, name)) for name, value in configured.items()}
         after = self.snapshot_after(report, self.current_snapshot(prior))
-        return dict(reconcile.planned(configured, state, prior.snapshot, after))
+        return {name: reconcile.planned(value, state[name], prior.snapshot[name], after[name]) for name, value in configured.items()}
+
+    def comparison(self, prior: Instance, name: str) -> Callable[[Any], bool]:
+        """Returns a function that checks whether a value of an attribute has the same effect as the one in the state."""
+
+        def is_equivalent(value: Any) -> bool:
+            report = self.preview_alone(prior, {name: value})
+            return report is not None and not report["steps"]
+
+        return is_equivalent
+
+    def preview_alone(self, prior: Instance, changes: Values) -> api.ApplyReport | None:
+        """Previews the state with some changed settings. Returns None if they are not valid without the rest of the configuration."""
+        values = {**prior.values, **{item.name: None for item in self.others}, **changes}
+        try:
+            return self.cluster.preview(self.documents(values, prior), [], False, True)
+        except Rejection as error:
+            if error.code not in ("invalid", "refused"):
+                raise
+            return None
 
     def current_snapshot(self, prior: Instance) -> Values:
         return self.snapshot(prior.values["id"]) or prior.snapshot
@@ -182,23 +331,31 @@ class Resource:
     def with_options(self, values: Values, config: Values) -> Values:
         return {**values, **{item.name: config[item.name] for item in self.others if item.role == "option"}}
 
-    def apply(self, document: Document, config: Values, prior: Instance | None) -> api.ApplyReport:
-        """Applies a document. If the node fails, another node continues with the steps that are left."""
+    def apply(
+        self, documents: list[Document], config: Values, prior: Instance | None, losses: Sequence[str] = (), loss_share: float = 1
+    ) -> api.ApplyReport:
+        """Applies the documents of this resource. If the node fails, another node continues with the remaining steps."""
+        restart, force = config.get("restart") is True, self.is_forced(config, prior)
         for remaining in reversed(range(ATTEMPTS)):
             try:
-                report = self.cluster.apply(document, config.get("restart") is True, self.is_forced(config, prior))
+                report = self.run.retry(lambda: self.cluster.apply(documents, restart, force, losses), loss_share)
                 break
             except NodeError:
                 if not remaining:
                     raise
-                self.wait_until_settled(document)
-            except ApusError as error:
-                raise ApusError(self.explain(str(error)), error.code) from error
+                self.wait_until_settled(documents[0])
         for step in report["steps"]:
             if step["outcome"] == "failed":
-                raise ApusError(f"{step['summary']}: {self.explain(step.get('error', 'The step failed.'))}", "failed")
-        self.report_notices(document["name"], report)
+                raise ApusError(f"{step['summary']}: {explain(step.get('error', 'The step failed.'))}", "failed")
+        self.report_notices(documents[0]["name"], report)
         return report
+
+    def reserve(self, name: str) -> None:
+        """Marks the start of a creation, unless a foreign object has the name."""
+        self.cluster.discard_export()
+        if not self.cluster.marker(self.kind, name).exists() and self.snapshot(name) is not None:
+            raise ApusError(self.conflict(name), "refused")
+        self.mark(name)
 
     def mark(self, identity: str, source: str = "") -> None:
         marker = self.cluster.marker(self.kind, identity)
@@ -207,22 +364,26 @@ class Resource:
 
     def confirm_managed(self, prior: Instance) -> None:
         """The state contains the object, so its creation needs no marker."""
-        self.cluster.managed.add((self.kind, prior.values["id"]))
         self.cluster.marker(self.kind, prior.values["id"]).unlink(missing_ok=True)
 
     def conflict(self, name: str) -> str:
-        return f"The {self.noun} {name} already exists. Choose another name, or manage it with: tofu import ADDRESS {name}"
-
-    def warn_about_name(self, name: str, identity: str) -> None:
-        if self.cluster.marker(self.kind, identity).exists():
-            self.warn(name, "an earlier apply has created it", "That apply was interrupted. This plan completes it.")
-        elif (self.kind, identity) not in self.cluster.managed:
-            self.warn(name, "the name is in use", f"The creation fails unless this plan deletes the other one first. {self.conflict(name)}")
+        return f"The {self.noun} {name} already exists. Choose another name, or manage it with: tofu import ADDRESS {shlex.quote(name)}"
 
     def report_notices(self, name: str, report: api.ApplyReport) -> None:
-        if report["notices"]:
-            self.warn(name, "notice from the cluster", self.explain("\n".join(report["notices"])))
+        """The plan reports the losses separately."""
+        if notices := [notice for notice in report["notices"] if not notice.startswith("Loss: ") and "--accept-loss" not in notice]:
+            self.warn(name, "notice from the cluster", explain("\n".join(notices)))
 
     def warn(self, name: str, summary: str, detail: str) -> None:
         # OpenTofu shows only the first of several warnings with the same summary.
         self.warnings.append((f"{self.noun[0].upper()}{self.noun[1:]} {name}: {summary}", detail))
+
+
+def absent(kind: str, name: str) -> Document:
+    """Returns the document that deletes an object."""
+    return {"kind": kind, "name": name, "state": "absent"}
+
+
+def _is_certain(attribute: str, unknown: set[str]) -> bool:
+    """Whether a problem of an attribute, or of the whole resource, remains whatever the unknown attributes become."""
+    return all(attribute and name != attribute and name in AFFECTED and attribute not in AFFECTED[name] for name in unknown)

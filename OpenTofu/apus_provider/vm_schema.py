@@ -59,7 +59,7 @@ SOURCES = (
 OPTIONS = (
     Attribute("restart", "bool", "Whether to restart a running VM for changes that need it.", "option"),
     Attribute("addressTimeout", "number", "Seconds to wait for the guest agent to report an address after a start.", "option"),
-    Attribute("forceStop", "bool", "Whether a destroy powers off the VM instead of shutting down its guest.", "option"),
+    Attribute("forceStop", "bool", "Whether a destroy powers off the VM. The default is to do so if a shutdown fails.", "option"),
 )
 OUTPUTS = (
     Attribute("id", "string", "UUID of the VM.", "output"),

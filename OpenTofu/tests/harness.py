@@ -25,6 +25,16 @@ def manual_examples() -> list[str]:
     return re.findall(r"(?s)```hcl\n(.*?)```", (SOURCE.parent / "Docs/opentofu.md").read_text())
 
 
+def vm(name: str, body: str = "", memory: str = "64MiB", disks: str = '{ name = "root", size = "4MiB" }', label: str = "web") -> str:
+    """Returns the resource of a VM."""
+    return f'resource "apus_vm" "{label}" {{\n name = "{name}"\n memory = "{memory}"\n disks = [{disks}]\n {body}\n}}\n'
+
+
+def resource(kind: str, name: str, body: str = "", label: str = "it") -> str:
+    """Returns the resource of a network, a rule set or a backup plan."""
+    return f'resource "apus_{kind}" "{label}" {{\n name = "{name}"\n {body}\n}}\n'
+
+
 def run(*words: str | Path, env: dict[str, str] | None = None) -> str:
     """Runs a program on the host."""
     result = subprocess.run(words, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=DEADLINE)
@@ -114,6 +124,12 @@ class LabTest(unittest.TestCase):
             self.configure(text)
         return self.tofu("apply -auto-approve", status)
 
+    def rejected_plan(self, text: str) -> str:
+        """Requires that the plan of a configuration fails, and returns its errors."""
+        self.configure(text)
+        output = self.tofu("plan", 1)
+        return output[output.index("Error:"):]
+
     def assert_empty_plan(self) -> str:
         return self.tofu("plan -detailed-exitcode")
 
@@ -132,7 +148,7 @@ class LabTest(unittest.TestCase):
         self.shell("apus apply other.yaml --yes --accept-loss filters,firewall,secure-boot,tpm")
 
     def remove_all(self) -> None:
-        """Deletes all VMs, networks and backup plans of the lab."""
+        """Deletes all VMs, networks, rule sets and backup plans of the lab."""
         for name in (name for name, status in self.vms().items() if status["state"] != "stopped"):
             self.shell(f"apus vm stop {name} --force")
-        self.shell("echo '{name: none, state: absent}' | apus apply - --prune --all --force --yes")
+        self.shell("echo '{kind: rule-set, name: none, state: absent}' | apus apply - --prune --all --force --yes")

@@ -2,11 +2,7 @@
 
 import json
 
-from .harness import N1, LabTest, manual_examples, run
-
-
-def vm(name: str, body: str = "", memory: str = "64MiB", disks: str = '{ name = "root", size = "4MiB" }', label: str = "web") -> str:
-    return f'resource "apus_vm" "{label}" {{\n name = "{name}"\n memory = "{memory}"\n disks = [{disks}]\n {body}\n}}\n'
+from .harness import N1, LabTest, manual_examples, run, vm
 
 
 class Changes(LabTest):
@@ -161,7 +157,7 @@ class Changes(LabTest):
         self.assertEqual(self.get("/v1/cluster/networks")[0]["network"], {"name": "office", "uplink": "bond0", "vlan": 20})
         self.apply(text.replace('keep       = "7d,4w"', 'at = "3:15"\n every = "240min"\n time_zone = "Europe/Berlin"\n verify = false'))
         self.assert_empty_plan()
-        self.tofu("destroy -auto-approve", variables="APUS_ACCEPT_LOSS=backup")
+        self.tofu("destroy -auto-approve")
         self.assertEqual([self.vms(), self.get("/v1/cluster/networks"), self.get("/v1/cluster/backups")], [{}, [], []])
 
     def test_foreign_objects(self) -> None:
@@ -176,16 +172,19 @@ class Changes(LabTest):
         self.assertEqual(self.shell("apus export"), before)
         self.create("{name: web, state: absent}", "{kind: network, name: lan, state: absent}")
 
-        self.assertIn("also creates vm web", self.apply(vm("web") + vm("web", label="twin"), 1))
-        self.assertIn("already exists", self.apply(status=1))
-        self.tofu("destroy -auto-approve")
+        # Another VM takes the name between the plan and the apply.
+        self.configure(vm("web"))
+        self.tofu("plan -out=saved")
+        self.create(foreign[0])
+        self.assertIn("The VM web already exists", self.tofu("apply saved", 1))
+        self.create("{name: web, state: absent}")
 
         self.apply(vm("web"))
         self.shell("apus vm set web name=renamed")
         self.assertIn('"renamed" -> "web"', self.apply())
         self.create("{name: web, state: absent}")
         self.create(foreign[0])
-        self.assertIn("1 to add, 0 to change, 0 to destroy", self.tofu("plan"))
+        self.assertIn("The VM web already exists", self.tofu("plan", 1))
         self.tofu("destroy -auto-approve -refresh=false")
         self.assertEqual(self.vms()["web"]["machine"]["definition"]["memoryMiB"], 96)
 

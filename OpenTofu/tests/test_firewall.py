@@ -30,7 +30,7 @@ class Firewall(LabTest):
         self.assert_empty_plan()
 
         self.configure(CONFIGURATION.replace(', outbound = "drop"', ""))
-        self.assertIn("would accept outbound connections", self.tofu("plan"))
+        self.assertIn("would accept outbound connections", self.tofu("plan", status=1))
         self.assertIn("APUS_ACCEPT_LOSS=firewall", self.tofu("apply -auto-approve", status=1))
         self.assertIn("1 changed", self.tofu("apply -auto-approve", variables="APUS_ACCEPT_LOSS=firewall"))
         self.assertIn("2 destroyed", self.tofu("destroy -auto-approve"))

@@ -19,7 +19,6 @@ class Scale(LabTest):
         self.assertIn("101 added", self.apply(VMS % 100))
         self.assert_empty_plan()
         self.shell("apus vm set app7 memory=96MiB")
-        # The cluster keeps 64 deleted VMs, so these parallel deletions also purge some.
         self.assertIn("0 added, 1 changed, 90 destroyed", self.apply(VMS % 10))
         memory = {name: status["machine"]["definition"]["memoryMiB"] for name, status in self.vms().items()}
         self.assertEqual(memory, {f"app{index}": 64 for index in range(10)})

@@ -1,5 +1,6 @@
 """Seeded property tests of the conversions and merge rules. They need neither a lab nor OpenTofu."""
 
+import threading
 import unittest
 from random import Random
 from typing import Any
@@ -7,6 +8,8 @@ from unittest import mock
 
 from apus_provider import reconcile, sources
 from apus_provider.client import ApusError
+from apus_provider.command import Command
+from apus_provider.run import Run
 from apus_provider.schema import UNKNOWN, Attribute, Values, from_yaml, has_unknown, to_document, to_yaml
 from apus_provider.vm import VM
 
@@ -54,7 +57,7 @@ class Sources(unittest.TestCase):
 
     def has_changed(self, recorded: str | None, configured: object) -> bool:
         state = {"name": "web", "image": recorded, "disks": [{"name": "root"}, {"name": "data"}]}
-        return sources.has_changed(self.IMAGE, configured, state)
+        return sources.has_changed(self.IMAGE, configured, state, lambda name: {"Debian 12": "debian-12"}.get(name, name))
 
     def test_only_another_image_replaces_a_vm(self) -> None:
         groups = [
@@ -62,6 +65,7 @@ class Sources(unittest.TestCase):
             ['{"data":"debian"}'],
             ['{"data":"blank","root":"debian"}', '{"root": "debian", "data": "blank"}', "root: debian\ndata: blank"],
             ["/srv/a.img", "/srv//a.img", "/srv/./a.img"],
+            ["Debian 12", "debian-12"],
             ["ubuntu"]]
         for group in groups:
             for other in groups:
@@ -95,11 +99,26 @@ class Merging(unittest.TestCase):
             self.assertEqual(reconcile.assuming_unchanged(config, state), state, f"seed {seed}")
             self.assertFalse(has_unknown(reconcile.resolved(config)), f"seed {seed}")
 
+    def test_both_plans_choose_the_same_spelling(self) -> None:
+        """The first plan has no preview, and the one during the apply has."""
+        for seed in SEEDS:
+            random = Random(seed)
+            old, other = random_values(random), random_values(random)
+            resized = [{**disk, "size": random.choice([disk["size"], "new"])} for disk in old["disks"]]
+            new = {**{name: random.choice([old, other])[name] for name in old}, "disks": [*resized, {"name": "d", "size": "late"}]}
+            config = respelled(new)
+            partial = {**config, "disks": [*config["disks"][:-1], {"name": "d", "size": UNKNOWN}]}
+            first = reconcile.undecided(partial, old, lambda values: bool(respelled(values) == respelled(old)))
+            self.assertIs(first["disks"][-1]["size"], UNKNOWN)
+            first["disks"][-1] = config["disks"][-1]
+            self.assertEqual(first, reconcile.planned(config, old, old, new), f"seed {seed}")
+
 
 class Creation(unittest.TestCase):
     def test_a_foreign_vm_is_not_adopted(self) -> None:
         cluster = mock.Mock()
         cluster.marker.return_value.exists.return_value = False
+        cluster.run = Run(Command(parallelism=1), threading.Event())
         existing = {"machine": {"definition": {"id": "2C1F7A90-0000-4000-8000-000000000001"}}}
         methods = {
             "document": mock.Mock(return_value={"name": "web"}), "find_by_name": mock.Mock(return_value=existing),

@@ -22,6 +22,15 @@ struct OpenTofuTests {
     @Test("a rule set is created before the VM that names it", .timeLimit(.minutes(15)))
     func firewall() async throws { try await ShellLab.with { try await $0.testOpenTofu("firewall") } }
 
+    @Test("a plan that succeeds can be applied", .timeLimit(.minutes(15)))
+    func plans() async throws { try await ShellLab.with { try await $0.testOpenTofu("plans") } }
+
+    @Test("changes outside OpenTofu do not block a destroy", .timeLimit(.minutes(15)))
+    func destroy() async throws { try await ShellLab.with { try await $0.testOpenTofu("destroy") } }
+
+    @Test("names as typed and rule comments give a stable plan", .timeLimit(.minutes(15)))
+    func names() async throws { try await ShellLab.with { try await $0.testOpenTofu("names") } }
+
     @Test("one configuration manages 100 VMs", .timeLimit(.minutes(15)))
     func scale() async throws { try await ShellLab.with { try await $0.testOpenTofu("scale") } }
 }
