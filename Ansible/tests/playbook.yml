@@ -67,6 +67,40 @@
         - name: Delete the VM
           apus.cluster.vm: {name: win, state: absent}
 
+    - name: Keep a name as typed
+      vars:
+        socket: /run/apus/apusd.sock
+        typed: "Büro PC_01 #2?"
+        settings:
+          memory: 64 MiB
+          needsBackup: false
+          networks: [{name: lan, bridge: br0, rules: ["in accept tcp port 22 # SSH, for Anna"]}]
+      block:
+        - name: Create the VM
+          apus.cluster.vm: &typed {name: "{{ typed }}", node: n2, definition: "{{ settings }}", socket: "{{ socket }}"}
+          register: created
+          failed_when: created is not changed or created.vm.display_name != typed or created.vm.node != 'n2'
+        - name: A second run changes nothing, also in check mode
+          apus.cluster.vm: *typed
+          check_mode: "{{ item }}"
+          loop: [false, true]
+          register: result
+          failed_when: result is changed or result.vm.uuid != created.vm.uuid
+        - name: Another spelling selects the same VM
+          apus.cluster.vm: {name: "{{ item }}", state: stopped}
+          loop: ["{{ typed | upper }}", "{{ created.vm.name }}"]
+          register: result
+          failed_when: result is changed or result.vm.display_name != typed
+        - name: Preview a rename
+          apus.cluster.vm: {name: WIN11-PC01, definition: "{{ settings | combine({'uuid': created.vm.uuid}) }}"}
+          check_mode: true
+          register: result
+          failed_when: result is not changed or 'vm' in result or 'msg' in result
+        - name: Delete the VM
+          apus.cluster.vm: {name: "{{ typed }}", state: absent}
+          register: result
+          failed_when: result is not changed
+
     - name: Reject a name that YAML has read as a number
       apus.cluster.vm: {name: 007, state: absent}
       register: result

@@ -17,6 +17,7 @@ DOCUMENTATION = r"""
 name: vms
 short_description: Use the VMs of an Apus cluster as an inventory
 description:
+  - Uses the identifier of each VM as its host name, such as C(win11-pc01) for C(WIN11-PC01).
   - Adds each VM to the groups C(tag_TAG), C(state_STATE) and C(node_NODE).
   - Sets C(ansible_host) to the first address that the guest agent reports, preferring IPv4.
   - Sets C(ansible_ssh_extra_args), so that SSH checks the host key under the name of the VM and not under that address.

@@ -21,6 +21,7 @@ def vm_facts(status: dict[str, Any]) -> dict[str, Any]:
     is_windows_with_uefi = definition.get("guest") == "windows" and "uefi" in definition["firmware"]
     return {
         "name": definition["name"],
+        "display_name": definition.get("displayName", definition["name"]),
         "uuid": definition["id"].lower(),
         "description": definition.get("description"),
         "tags": definition.get("tags", []),

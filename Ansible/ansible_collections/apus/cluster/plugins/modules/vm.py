@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from typing import Any
+from urllib.parse import quote
 
 from ansible.module_utils.basic import AnsibleModule
 
@@ -21,7 +22,9 @@ author: The Apus project
 extends_documentation_fragment: apus.cluster.connection
 options:
   name:
-    description: The name of the VM. Quote a name that YAML reads as a number or a boolean, such as C("007").
+    description:
+      - The name of the VM, such as C(WIN11-PC01). It is not case-sensitive. With I(definition), the VM gets this spelling.
+      - Quote a name that YAML reads as a number or a boolean, such as C("007").
     type: raw
     required: true
   state:
@@ -101,8 +104,9 @@ losses:
   elements: dict
 vm:
   description: >-
-    The C(name), C(uuid), C(description), C(tags), C(state), C(node), C(memory_mib), C(vcpus), C(secure_boot), C(tpm),
-    C(restart_required), C(addresses) and C(operating_system) of the VM. The last two require the guest agent.
+    The C(name) (identifier), C(display_name) (name as typed), C(uuid), C(description), C(tags), C(state), C(node), C(memory_mib),
+    C(vcpus), C(secure_boot), C(tpm), C(restart_required), C(addresses) and C(operating_system) of the VM.
+    The last two require the guest agent.
   returned: if the VM or its replica exists
   type: dict
 site:
@@ -157,15 +161,20 @@ def record(module: AnsibleModule, result: dict[str, Any], steps: list[dict[str, 
             raise ApusError(f"{step['summary']} failed: {step['error']}")
 
 
+def vm_path(name: str) -> str:
+    """Returns the API path of a VM. The node derives the identifier from the name."""
+    return f"/v1/machines/{quote(name, safe='')}"
+
+
 def move(module: AnsibleModule, client: Client, stops: bool) -> list[dict[str, Any]]:
     """Moves a VM that is stopped, or that an earlier step stops, to the requested node. Returns the steps."""
     name, node = module.params["name"], module.params["node"]
-    status = client.request("GET", f"/v1/machines/{name}")
+    status = client.request("GET", vm_path(name))
     if status["state"] != "stopped" and not stops:
         return []
     if not module.check_mode:
         # A move to the owner keeps a new VM there at its first start.
-        client.request("POST", f"/v1/machines/{name}/move", {"node": node})
+        client.request("POST", f"{vm_path(name)}/move", {"node": node})
     step = {"summary": f"Move VM {name} to {node}", "changes": [], "outcome": "planned" if module.check_mode else "done"}
     return [] if status.get("owner") == node else [step]
 
@@ -184,8 +193,12 @@ def apply(module: AnsibleModule, result: dict[str, Any]) -> None:
         files = [{"name": "task", "text": document({**options, "state": state})}]
         request = {"files": files, "isPlan": module.check_mode, "restart": options["restart"], "force": options["force"]}
         report = client.request("POST", "/v1/apply", request)
-        if options["name"] in report.get("remoteVMs", {}):
-            result["site"] = report["remoteVMs"][options["name"]]
+        if report.get("remoteVMs"):
+            # The request describes only one VM.
+            [(identifier, result["site"])] = report["remoteVMs"].items()
+            for status in client.request("GET", "/v1/machines"):
+                if status["machine"]["definition"]["name"] == identifier:
+                    result["vm"] = vm_facts(status)
             module.warn(" ".join(report["notices"]))
         elif "losses" in report:
             result["losses"] = report["losses"]
@@ -197,17 +210,16 @@ def apply(module: AnsibleModule, result: dict[str, Any]) -> None:
     starts_after_move = options["node"] and options["state"] == "running" and not module.check_mode
     steps = apply_state("present" if starts_after_move else options["state"])
     if "site" in result:
-        for status in client.request("GET", "/v1/machines"):
-            if status["machine"]["definition"]["name"] == options["name"]:
-                result["vm"] = vm_facts(status)
         return
-    is_only_planned = module.check_mode and any(step["action"] == "create" or step["name"] != options["name"] for step in steps)
+    # In check mode, no VM has the name of a new or renamed one.
+    is_only_planned = module.check_mode and any(
+        step["action"] == "create" or any(change.startswith("name:") for change in step["changes"]) for step in steps)
     if options["state"] != "absent" and not is_only_planned:
         if options["node"]:
             record(module, result, move(module, client, stops=options["state"] == "stopped"))
         if starts_after_move:
             apply_state("running")
-        result["vm"] = vm_facts(client.request("GET", f"/v1/machines/{options['name']}"))
+        result["vm"] = vm_facts(client.request("GET", vm_path(options["name"])))
         if result["vm"]["restart_required"] and not options["restart"]:
             module.warn(f"{options['name']} has changes that take effect at its next start. To apply them now, set restart: true.")
 
