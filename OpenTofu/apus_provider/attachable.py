@@ -49,7 +49,8 @@ class Attachable(Resource):
         listed = ", ".join(users[:20]) + (f" and {len(users) - 20} more" if len(users) > 20 else "")
         advice = (
             f"First remove it from the adapters of {'this VM' if len(users) == 1 else 'these VMs'} in a separate apply, "
-            "and keep its resource unchanged until then. If OpenTofu does not manage a VM, change it in the cluster.")
+            "and keep its resource unchanged until then. A pending change counts only after a restart of the VM. "
+            "If OpenTofu does not manage a VM, change it in the cluster.")
         if verb == "delete":
             advice += f" To leave the {self.noun} in the cluster, use: tofu state rm ADDRESS"
         return f"Cannot {verb} the {self.noun} {name}, because {listed} {'uses' if len(users) == 1 else 'use'} it. {advice}"
