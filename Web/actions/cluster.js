@@ -1,6 +1,7 @@
 import { ask } from '../parts/question.js'
 import { pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
+import { isLoaded } from '../state/cluster.js'
 import { volumesOf } from '../state/disks.js'
 import { order } from '../state/orders.js'
 import { refusal } from '../state/session.js'
@@ -13,7 +14,8 @@ import { configurationActions } from './configuration.js'
 /** @param {Cluster} cluster @param {MaybeSession} session @returns {Action} */
 export const createMachine = (cluster, session) => ({
   label: 'Create VM…', key: 'c', to: pageOf('create-machine'),
-  reason: refusal(session, 'operator') ?? (volumesOf(cluster).length ? undefined : 'Create a volume first.'),
+  reason: refusal(session, 'operator') ?? (volumesOf(cluster).length ? undefined
+    : isLoaded(cluster, 'disks') ? 'Create a volume first.' : 'The state of the volumes is unknown.'),
 })
 
 /** @param {MaybeSession} session @returns {Action} */

@@ -1,7 +1,8 @@
 import { h } from '../parts/element.js'
 import { ConditionSign, Icon } from '../parts/sign.js'
 import { pageOf, useAddress, withQuery } from '../state/address.js'
-import { volumesOf } from '../state/disks.js'
+import { isLoaded } from '../state/cluster.js'
+import { unreadVolumes, volumesOf } from '../state/disks.js'
 import { isMoving, isTemplate } from '../state/machines.js'
 import { needsAttention } from '../state/protection.js'
 import { refusal } from '../state/session.js'
@@ -26,15 +27,17 @@ export function Tree() {
   const leaf = (to, icon, label, count) =>
     h('li', h('a.leaf', { href: to, 'aria-current': isCurrent(to, here) ? 'page' : undefined },
       h(Icon, { name: icon }), h('span', label), count))
+  /** @param {DataSource} source @param {number} value */
+  const countOf = (source, value) => isLoaded(cluster, source) && count(value)
   if (!session?.cluster) return h('nav.tree', { 'aria-label': 'Node' }, h('ul',
     leaf(pageOf(), 'node', session?.node ?? 'This node'),
     leaf(pageOf('reports'), 'report', 'Validation reports'),
     !mayNot && leaf(pageOf('users'), 'user', 'Users')))
   const ofMachines = [
-    item(pageOf('machines'), 'All VMs', count(machines.length)),
-    item(`${pageOf('machines')}?state=attention`, 'Needs attention', count(machines.filter(machine => needsAttention(machine, cluster)).length)),
-    !hasOneNode(cluster) && item(`${pageOf('machines')}?state=moving`, 'Migrating', count(machines.filter(isMoving).length)),
-    item(`${pageOf('machines')}?state=template`, 'Templates', count(machines.filter(isTemplate).length)),
+    item(pageOf('machines'), 'All VMs', countOf('machines', machines.length)),
+    item(`${pageOf('machines')}?state=attention`, 'Needs attention', countOf('machines', machines.filter(machine => needsAttention(machine, cluster)).length)),
+    !hasOneNode(cluster) && item(`${pageOf('machines')}?state=moving`, 'Migrating', countOf('machines', machines.filter(isMoving).length)),
+    item(`${pageOf('machines')}?state=template`, 'Templates', countOf('machines', machines.filter(isTemplate).length)),
   ]
   const groups = h(VMGroups, { current: parts[0] === 'machines' ? parts[1] : undefined })
   if (session.seesSomeMachines) return h('nav.tree', { 'aria-label': 'Cluster' }, h('ul',
@@ -51,11 +54,12 @@ export function Tree() {
       item(pageOf('deleted-machines'), 'Deleted'),
       groups),
     h(Branch, { icon: 'node', label: 'Nodes' },
-      item(pageOf('nodes'), 'All nodes', count(cluster.nodes.size)),
+      item(pageOf('nodes'), 'All nodes', countOf('nodes', cluster.nodes.size)),
       [...cluster.nodes.values()].map(node =>
         item(pageOf('nodes', node.name), node.name, h(ConditionSign, { is: nodeCondition(node, cluster) })))),
     h(Branch, { icon: 'storage', label: 'Storage' },
-      item(pageOf('storage'), 'All volumes', count(volumes.length)),
+      item(pageOf('storage'), 'All volumes', countOf('disks', volumes.length)),
+      unreadVolumes(cluster).map(label => item(pageOf('storage', label), label, h(ConditionSign, { is: volumeCondition({ label }, cluster) }))),
       volumes.map(volume => {
         const is = volumeCondition(volume, cluster)
         return item(pageOf('storage', volume.label), volume.label, is.tone === 'good' ? count(percent(volume.usedPart)) : h(ConditionSign, { is }))

@@ -1,4 +1,5 @@
 import { byName } from '../words/numbers.js'
+import { delayOf, isLoaded } from './cluster.js'
 import { remembered } from './machines.js'
 
 /** @typedef {{ id: string, label: string, disk: SharedDiskStatus, usedPart: number, largestFree: number }} Volume */
@@ -9,6 +10,20 @@ import { remembered } from './machines.js'
  * @param {Cluster} cluster
  */
 export const volumesOf = cluster => allVolumes(cluster).filter(({ disk }) => disk.volumeState !== 'unused')
+
+/**
+ * The age of the data of a disk in seconds; undefined if the data is current.
+ * @param {SharedDiskStatus | undefined} disk undefined if the node has not read it
+ * @param {Cluster} cluster
+ */
+export const diskAge = (disk, cluster) => disk?.ageSeconds ?? delayOf(cluster, 'disks')
+
+/**
+ * The labels of the volumes that only the cluster's problems name. A page that is opened during a storage outage has no disks.
+ * @param {Cluster} cluster
+ */
+export const unreadVolumes = cluster => isLoaded(cluster, 'disks') ? []
+  : [...new Set(cluster.status?.protection?.problems.flatMap(problem => problem.volumes ?? []))].sort(byName)
 
 /**
  * The volume of a disk. A new disk is created on the volume that has the ownership record of its VM.

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { unreadVolumes } from '../state/disks.js'
 import { allocatedTo, byRisk, overcommitWarning, selectedVolume, spaceProblem } from '../state/space.js'
 import { conditionText, machineCondition, volumeCondition } from '../words/conditions.js'
 import { firstToFill } from '../words/space.js'
@@ -48,11 +49,18 @@ test('The allocation of a disk includes the extents of its growth', () => {
 })
 
 test('Old data is shown with its age, and never as healthy', () => {
-  const clusterWith = (...problems) => ({ status: { protection: { problems } } })
+  const clusterWith = (...problems) => ({ status: { protection: { problems } }, delayed: [], awaited: [] })
   const stale = volume('csv1', 20, 8, { ageSeconds: 75 })
   const texts = [
     volumeCondition(volume('csv1', 20, 8), clusterWith({ severity: 'critical', volumes: ['csv2'] })), volumeCondition(stale, clusterWith()),
     volumeCondition(stale, clusterWith({ severity: 'critical', volumes: ['csv1'] })), machineCondition({ state: 'unknown', ageSeconds: 12, machine: {} }),
   ].map(conditionText)
   assert.deepEqual(texts, ['Online', 'Unknown for 1 min 15 s', 'Unreachable for 1 min 15 s', 'Unknown for 12 s'])
+})
+
+test('During a storage outage, the volumes come from the problems, and their age from the delay', () => {
+  const status = { protection: { problems: [{ severity: 'critical', volumes: ['csv2', 'csv1'] }, { severity: 'warning' }] } }
+  const cluster = { status, delayed: [{ source: 'disks', ageSeconds: 30 }], awaited: ['disks'] }
+  assert.deepEqual([unreadVolumes(cluster), unreadVolumes({ ...cluster, awaited: [] })], [['csv1', 'csv2'], []])
+  assert.deepEqual([{ label: 'csv1' }, volume('csv3', 20, 8)].map(one => conditionText(volumeCondition(one, cluster))), ['Unreachable for 30 s', 'Unknown for 30 s'])
 })

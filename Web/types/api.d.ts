@@ -11,7 +11,7 @@ interface AccessTokenReply {
 interface Acknowledgment {
   acknowledgedAt: number  // When the warning was acknowledged, in milliseconds since 1970.
   id: string  // The ID of the warning.
-  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica' | 'firewall' | 'memory' | 'device' | 'fault-tolerance'  // What the warning affects.
+  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica' | 'firewall' | 'memory' | 'device' | 'fault-tolerance' | 'vm' | 'cluster'  // What the warning affects.
   message: string  // The text of the warning.
   node?: string  // The node that the warning is about.
   reason: string  // Why the user accepts the warning.
@@ -34,8 +34,19 @@ interface ApplyReport {
   steps: ({ action: 'create' | 'update' | 'start' | 'stop' | 'restart' | 'delete', after?: string, before?: string, changes: string[], error?: string, kind: 'vm' | 'network' | 'rule-set' | 'device-mapping' | 'backup-plan', name: string, outcome: 'planned' | 'done' | 'failed' | 'skipped', source?: string, summary: string })[]  // The steps in the order of execution. Empty if the cluster matches the files. Check each outcome: the status is 200 even if a step fails.
 }
 
+interface AuditRecord {
+  action: string  // The title of the task, or else the summary of the endpoint.
+  address?: string  // The address of the client. Absent for the Unix socket.
+  node?: string  // The node that received the request.
+  object?: string  // What the request acts on, such as `volume csv2` or `VM web1, snapshot before`. Absent in the records of version 0.4.0, and if the request is malformed.
+  request: string  // The method and the path.
+  result: string  // `done`, `accepted` if the request continues as a task, or an error code.
+  time: string  // When the node responded.
+  user: string
+}
+
 interface AuditReport {
-  records: { action: string, address?: string, node?: string, object?: string, request: string, result: string, time: string, user: string }[]  // Newest first.
+  records: AuditRecord[]  // Newest first.
   warnings: string[]  // Why records can be missing.
 }
 
@@ -145,6 +156,7 @@ interface ClusterChange {
 
 interface ClusterEvent {
   cause?: string  // Reason for the event, such as an error or the reason that an administrator gave.
+  changes?: SettingChange[]
   code?: string  // Stable identifier of the message, such as node-fenced. Absent in events from before configuration level 13.
   fields?: Record<string, string>  // Values that the message refers to, such as node, vm and reason.
   id: number  // Sequence number, starting at 1.
@@ -263,9 +275,9 @@ type Departure = 'live' | 'quick' | 'stop'
 
 interface DeployRequest {
   diskByteCount?: number  // Size of the first disk. It cannot be smaller than in the template.
-  gateways?: string[]  // Default gateways for static addresses, at most one for each IP version.
+  gateways?: IPNetwork[]  // Default gateways for static addresses, at most one for each IP version.
   memoryMiB?: number  // The memory of each VM.
-  nameservers?: string[]  // The DNS servers.
+  nameservers?: IPNetwork[]  // The DNS servers.
   network?: string  // Connection of the first adapter: a bridge, or network:NAME.
   passwordHash?: string  // Password hash in crypt(5) format.
   searchDomains?: string[]  // The DNS search domains.
@@ -275,7 +287,7 @@ interface DeployRequest {
   user?: string  // Account for the SSH keys and the password. Absent settings come from the template.
   userData?: string  // Replaces the user data of the template.
   vcpus?: number  // The vCPUs of each VM.
-  vms: { addresses?: string[], name: string, sshKeys?: string[] }[]  // 1 to 500 VMs, in the order of their creation. If a creation fails or is canceled, the VMs before it remain.
+  vms: { addresses?: IPNetwork[], displayName?: string, name: string, sshKeys?: string[] }[]  // 1 to 500 VMs, in the order of their creation. If a creation fails or is canceled, the VMs before it remain.
   volume?: string  // Volume label. Absent for the volume with the most free space.
 }
 
@@ -340,7 +352,7 @@ interface DirectoryTestReport {
   groups: { dn?: string, name: string, problem?: string }[]  // Result for each mapped group. Empty if no server works.
   node: string  // Node that ran the test.
   servers: { dn?: string, name: string, problem?: string }[]  // Result for each server.
-  user?: { dn?: string, explanation: string, groups: ({ name: string, role: 'reader' | 'operator' | 'administrator', tags?: string[] })[], role?: 'reader' | 'operator' | 'administrator', tags?: string[] }  // Result for the requested account. Absent if none was requested, or if no server works.
+  user?: { dn?: string, explanation: string, groups: ({ name: string, role: 'reader' | 'operator' | 'administrator', tags?: string[] })[], role?: 'reader' | 'operator' | 'administrator', tags?: string[], warnings?: string[] }  // Result for the requested account. Absent if none was requested, or if no server works.
 }
 
 interface DiscoveredTargets {
@@ -434,7 +446,7 @@ type Firmware = { bios: {} } | { uefi: {} } | { kernel: { commandLine: string, i
 interface GuestInfo {
   fileSystems: { mountPoint: string, totalBytes: number, type: string, usedBytes: number }[]  // The mounted local file systems.
   hostName?: string  // The guest's own host name.
-  interfaces: { addresses: string[], mac?: string, name: string }[]  // Interfaces that have an IP address, with the network adapters of the VM first.
+  interfaces: { addresses: IPNetwork[], mac?: string, name: string }[]  // Interfaces that have an IP address, with the network adapters of the VM first.
   kernel?: string  // The kernel release, or the build number of Windows.
   memory?: { totalBytes: number, usedBytes: number }  // Absent if the guest has no balloon driver.
   operatingSystem?: string  // The name and version of the operating system.
@@ -477,10 +489,16 @@ interface HostSetupStatus {
   volumeProblem?: string  // Why the default path cannot hold the volume.
 }
 
+type IPNetwork = string
+
 interface ImageStatus {
   addedAt: string
+  allocatedByteCount?: number
   byteCount: number  // Size of the disk in the image.
   digest?: string  // SHA-256 of the disk contents, in hexadecimal. Absent while the image is incomplete.
+  displayName?: string
+  isISO?: boolean
+  isSparse?: boolean
   name: string
   note?: string  // Progress, while the image is incomplete.
   usedBy: string[]  // VMs that have the image in a CD-ROM drive.
@@ -590,6 +608,7 @@ interface MachineSnapshot {
   changedHardware?: string[]  // Hardware that has changed since the snapshot. If present, a revert restores only the disks.
   description?: string  // The user's description. Absent for none.
   disks?: string[]  // Names of the disks in the snapshot, including disks that were detached later. Absent from older versions.
+  displayName?: string
   memoryByteCount?: number  // Size of the stored memory. Absent if the snapshot has only disks.
   name: string
   takenAt: string
@@ -616,7 +635,7 @@ interface MigrationPlan {
   dirtyBytesPerSecond: number  // Measured through QEMU's `calc-dirty-rate`.
   linkBytesPerSecond: number  // Measured by sending data to the destination over the migration network, after the bandwidth cap.
   memoryBytes: number  // Guest memory in use, as far as it is known. All of it is transferred at least once.
-  order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, isOffline?: boolean, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, site?: string, source?: string, vm: string }
+  order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, isOffline?: boolean, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, reason?: string, site?: string, source?: string, vm: string }
   predictedBlackoutMilliseconds?: number
   predictedPasses?: number
   predictedTotalMilliseconds?: number
@@ -648,7 +667,7 @@ interface MigrationRecord {
   id: string
   isRunning: boolean  // Whether the VM is running on its owner.
   message: string  // The result, and what to do.
-  order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, isOffline?: boolean, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, site?: string, source?: string, vm: string }
+  order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, isOffline?: boolean, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, reason?: string, site?: string, source?: string, vm: string }
   outcome: MigrationOutcome
   owner?: string  // Node that is now allowed to run the VM. Absent if unknown, with the reason in the message.
   passes: number
@@ -663,7 +682,7 @@ interface MigrationRecord {
 
 interface MigrationStatus {
   id: string
-  order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, isOffline?: boolean, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, site?: string, source?: string, vm: string }
+  order: { autoConverge: boolean, bandwidthBitsPerSecond?: number, compression?: boolean, destination: string, isOffline?: boolean, kind: MigrationKind, maxBlackoutMilliseconds: number, postCopy: boolean, reason?: string, site?: string, source?: string, vm: string }
   progress: MigrationProgress
   record?: MigrationRecord  // Set when the migration has finished.
   source: string
@@ -737,7 +756,7 @@ interface NodeFacts {
   networks?: Record<string, NetworkReach>  // Status of the VM networks on the node, by network name.
   node: string
   qemuVersion: string
-  reservedAddresses?: string[]  // IP addresses of the host and of its gateways, which only a router VM can use. Absent from Apus 0.5.0.
+  reservedAddresses?: IPNetwork[]  // IP addresses of the host and of its gateways, which only a router VM can use. Absent from Apus 0.5.0.
   unlinkedBridges?: string[]  // Bridges whose uplink has no link.
   vhostNetProblem?: string  // Why VMs under KVM cannot use vhost-net.
 }
@@ -768,6 +787,7 @@ type NodeState = 'up' | 'down' | 'paused' | 'draining' | 'quarantined' | 'evicte
 
 interface NodeStatus {
   address: string
+  ageSeconds?: number
   facts?: NodeFacts  // Absent if the node did not respond.
   isCoordinator: boolean  // Whether the node writes the volume metadata.
   name: string
@@ -819,7 +839,7 @@ interface ProtectionProblem {
   canAcknowledge?: boolean  // Whether an administrator can acknowledge the problem. True only if it and all of its effects are warnings.
   causedBy?: string  // The ID of the problem that causes this one. Absent if this problem is a cause.
   id?: string  // Identifies the problem until its text or its effects change. Absent for an effect of another problem.
-  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica' | 'firewall' | 'memory' | 'device' | 'fault-tolerance'
+  kind: 'failover' | 'quorum' | 'node' | 'storage' | 'witness' | 'fencing' | 'system-disk' | 'cluster-link' | 'storage-path' | 'uplink' | 'backup' | 'replica' | 'firewall' | 'memory' | 'device' | 'fault-tolerance' | 'vm' | 'cluster'
   machines: string[]  // The affected VMs.
   message: string
   node?: string  // The node that the problem is about.
@@ -986,6 +1006,12 @@ interface SetBackupPlanRequest {
   replacesRepository?: boolean  // If true, accept a new or different repository at a known location.
 }
 
+interface SettingChange {
+  new?: string
+  old?: string
+  setting: string
+}
+
 interface SettingInfo {
   absentValue?: string  // Value that an absent JSON field stands for. A request omits this value.
   applies: 'immediately' | 'nextStart' | 'ifPossible' | 'whileStopped' | 'never'  // When a change takes effect on a running VM.
@@ -1024,6 +1050,8 @@ interface ShareStatus {
 }
 
 interface SharedDiskStatus {
+  ageSeconds?: number
+  allocatedByteCount?: number
   backend?: { kind: 'local' | 'ceph' | 'nfs', location: string, monitors?: string[], node?: string, share?: string, user?: string }  // Absent for a LUN of the SAN.
   blockByteCount: number
   byteCount: number
@@ -1038,9 +1066,11 @@ interface SharedDiskStatus {
   isForeign?: boolean  // True if the volume belongs to another cluster, or was released. Otherwise absent.
   leasedBy?: string[]  // Nodes that still use an image or freed space on the volume. That space is not reused yet.
   lun: number
+  machines?: { allocatedByteCount: number, name: string, provisionedByteCount: number }[]
   owner?: { id?: string, isReleased?: boolean, name: string }  // The cluster that the volume belongs to. Set only for a volume.
   pendingDiscardByteCount?: number  // Free space that has not been returned to Ceph yet.
   product: string
+  provisionedByteCount?: number
   reclaimableByteCount?: number  // Space used by deleted VMs whose retention period has ended. It is freed when it is needed.
   requiresEncryption?: boolean  // True if the volume accepts only encrypted VMs. Otherwise absent.
   reservedByteCount?: number  // Unallocated space that is reserved for the failover of replicas.
@@ -1161,6 +1191,7 @@ interface VMDefinition {
   cpuModel: string  // QEMU CPU model such as EPYC-Rome, a level such as x86-64-v3, or best for the best model that all nodes support.
   description?: string  // Description of the VM. It can have several lines.
   disks: VMDisk[]  // Disks, in boot order.
+  displayName?: string  // The name as typed, if it differs from the identifier. It is ignored if it belongs to another identifier.
   firmware: Firmware  // Firmware that boots the guest. For a direct kernel boot, a file has { kernel: PATH, initrd: PATH, commandLine: TEXT }.
   freezesForBackup?: boolean  // Whether the guest agent freezes the guest's file systems for a backup. Default: true.
   guest?: 'windows'  // Guest operating system, if it needs specific virtual devices.
@@ -1177,7 +1208,8 @@ interface VMDefinition {
   memoryMiB: number  // Memory size. With minMemory, it is the most that the guest can use.
   memoryPriority?: Priority  // Which VMs keep their memory when a node lacks it. It has no effect without minMemory. Default: normal.
   minMemoryMiB?: number  // Enables dynamic memory: a node that lacks memory can shrink the guest to this size. Adding or removing it needs a restart.
-  name: string  // Name of the VM: lowercase letters, digits and hyphens.
+  name: string  // Name of the VM, unique without regard to case. Replies contain its identifier, which has lowercase letters, digits and hyphens.
+  needsBackup?: boolean  // Whether the cluster reports the VM if it is in no backup plan. A plan that selects the VM always backs it up. Default: true.
   onCrash: 'restart' | 'stop'  // Action when the guest hangs, QEMU exits unexpectedly or the node fails.
   pciDevices?: string[]  // Device mappings for PCI passthrough, at most 8. Repeat a name for another device. The VM cannot migrate while it runs.
   pciLayout?: 'bridge' | 'root-ports'  // PCI layout of a Q35 VM. bridge shortens the pause of a migration. A change can rename the guest's network interfaces. Default: bridge for a new VM; an existing VM keeps its layout, which is root-ports if it has no value.
@@ -1209,7 +1241,7 @@ interface VMFirewallStatus {
 }
 
 interface VMInterface {
-  addresses?: string[]  // The only IP addresses and networks that the guest can send from.
+  addresses?: IPNetwork[]  // The only IP addresses and networks that the guest can send from.
   bitsPerSecondLimit?: number  // Maximum rate in each direction, in whole Mbit/s, such as 100Mbit/s. Default: none.
   bridge: string  // Host bridge that the adapter is connected to. It must exist on every node. Empty if the adapter has a network.
   hasMACFilter?: boolean  // Whether the guest can send only from the MAC addresses of the VM. Default: false.
@@ -1251,6 +1283,7 @@ interface VMSettingTable {
 }
 
 interface VMStatus {
+  ageSeconds?: number
   backedUpAt?: string  // Point in time of the newest backup that a backup plan created.
   devices?: { address: string, isPresent: boolean, mapping: string }[]  // PCI and USB devices that the running VM holds. Absent for none.
   dynamicMemory?: { assignedMiB: number, balloon: 'untested' | 'working' | 'failed', demandMiB?: number, isPaused: boolean, problem?: string, residentMiB: number }  // Memory of a running VM that has a minimum. Otherwise absent.
@@ -1275,6 +1308,8 @@ interface VMStatus {
   qemu?: { hasSharedMemory: boolean, isOutdated: boolean, version: string }  // The QEMU process of the VM. Absent if the VM has none.
   replication?: { isLate: boolean, isStale?: boolean, role: ReplicationRole, site: string }  // Role in replication. Absent if the VM has no counterpart at another site.
   savedAt?: string  // Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.
+  space?: { allocatedByteCount: number, provisionedByteCount: number }
+  startedAt?: string
   startupMemoryMiB?: number  // Smallest memory size with which the next start or failover can run a VM that has a minimum. Otherwise absent.
   state: VMRunState
   uncommittedFailover?: { isRestoring: boolean, point: string }  // Set until the failover to this site is committed.

@@ -40,7 +40,7 @@ export function machineColumns(cluster) {
   const longestName = all.reduce((length, machine) => Math.max(length, displayNameOf(machine).length), 0)
   return [
     {
-      title: 'Name', width: `${Math.min(Math.max(longestName * .55 + 2, 7), 13)}rem`, order: displayNameOf, cell: machine => h('span.vm-name',
+      title: 'Name', width: `${Math.min(Math.max(longestName * .55 + 2, 7), 12)}rem`, order: displayNameOf, cell: machine => h('span.vm-name',
         h('a', { href: pageOf('machines', nameOf(machine)), tabIndex: -1, title: displayNameOf(machine) }, h('bdi', displayNameOf(machine))),
         machine.planned && h('span', { title: `${pendingNote}: they apply at the next start.` }, h(Sign, { name: 'pending', tone: 'moving', word: pendingNote }))),
     },
@@ -64,7 +64,7 @@ export function machineColumns(cluster) {
       cell: machine => machine.machine.definition.vcpus,
     },
     {
-      title: 'CPU', rank: 5, width: '3.25rem', className: 'number less', order: machine => loads.get(nameOf(machine))?.cpu ?? -1, cell: machine => {
+      title: 'CPU', rank: 4, width: '3.25rem', className: 'number less', order: machine => loads.get(nameOf(machine))?.cpu ?? -1, cell: machine => {
         const part = loads.get(nameOf(machine))?.cpu
         return part !== undefined && percent(part)
       },
@@ -86,7 +86,7 @@ export function machineColumns(cluster) {
       order: machine => guestAddresses(machine)[0] ?? '', cell: machine => h('span', { title: guestAddresses(machine).join(', ') }, guestAddresses(machine)[0]),
     },
     {
-      title: 'Tags', rank: 4, isEmpty: !all.some(machine => tagsOf(machine).length), width: '5.5rem', className: 'less',
+      title: 'Tags', rank: 5, isEmpty: !all.some(machine => tagsOf(machine).length), width: '6rem', className: 'less',
       order: machine => tagsOf(machine).join(), cell: machine => h(Tags, { tags: tagsOf(machine) }),
     },
     {

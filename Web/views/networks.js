@@ -9,6 +9,7 @@ import { ConditionText } from '../parts/sign.js'
 import { table } from '../parts/table.js'
 import { vmLabel } from '../parts/vm-name.js'
 import { route, useAnswer } from '../state/calls.js'
+import { isLoaded } from '../state/cluster.js'
 import { useCluster, useStore } from '../state/store.js'
 import { bad, good, unknown, warning } from '../words/conditions.js'
 import { bandwidth, byName, counted, some } from '../words/numbers.js'
@@ -43,7 +44,7 @@ export function Networks() {
     h(MachineNetworks, { nodes: nodes.map(node => node.name), networks, problem, selected, select }),
     h('section',
       h('h2.subhead', 'Host bridges', h('span.quiet', 'A VM can migrate only to nodes that have its bridges.')),
-      bridges.length === 0 ? h('p.quiet', 'No node has a bridge.') : table({
+      bridges.length === 0 ? h('p.quiet', isLoaded(cluster, 'nodes') ? 'No node has a bridge.' : 'Loading…') : table({
         name: 'host bridges', className: 'by-node stacked', rows: bridges,
         record: bridge => ({
           Bridge: bridge, 'Used by': usersOf(bridge, cluster),

@@ -49,14 +49,15 @@ export function Node({ name }) {
     (!isAway || member?.state === 'isolated') && h('p.note', h(Impact, { impact: impactOf(name, cluster), isOnlyNode: cluster.status?.nodes.length === 1 })),
     h('div.columns.is-wide-left',
       h('section',
-        is.word === 'Failed' ? h(Loss, { events, cluster }) : drain ? h(Draining, { name, drain, machines }) : h(Machines, { machines, cluster }),
-        h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All events for ${name}`)),
-        h(EventList, { events: events.slice(0, 8) })),
+        is.word === 'Failed' ? h(Loss, { events, cluster }) : drain ? h(Draining, { name, drain, machines }) : h(Machines, { machines, cluster })),
       h('section',
         member?.state === 'isolated' ? h(Isolation, { name }) : isAway ? h(WhatToDo, { name, awaitsPowerOff }) : h(Load, { name, load: cluster.load.get(name) }),
         node.facts && h(Memory, { facts: node.facts }),
         node.facts && h(Versions, { facts: node.facts }))),
     !isAway && h('section', h(History, { subject: name, tops: { memory: cluster.load.get(name)?.memoryBytes } })),
+    h('section',
+      h('h2.subhead', 'Events', h('a', { href: eventsAbout(name) }, `All events for ${name}`)),
+      h(EventList, { events: events.slice(0, 8) })),
     node.facts && h(Devices, { name, facts: node.facts, mayAddVolume: cluster.nodes.size === 1 && !refusal(session, 'administrator') }))
 }
 

@@ -8,6 +8,7 @@ import { ConditionText } from '../parts/sign.js'
 import { Spark } from '../parts/spark.js'
 import { table } from '../parts/table.js'
 import { pageOf } from '../state/address.js'
+import { isLoaded } from '../state/cluster.js'
 import { isIsolated, isOn, machinesByOwner, memoryOf } from '../state/machines.js'
 import { faultsOfNode, impactOf } from '../state/protection.js'
 import { useCluster, useStore } from '../state/store.js'
@@ -30,7 +31,7 @@ export function Nodes() {
     ],
     shell: 'apus node list',
   },
-    h(Heading, { title: 'Nodes', note: `${up.length} of ${nodes.length} online.` }),
+    h(Heading, { title: 'Nodes', note: isLoaded(cluster, 'nodes') && `${up.length} of ${nodes.length} online.` }),
     table({ name: 'nodes', className: 'tall choose', rows: nodes, record: node => nodeRecord(node, cluster) },
       heads({ '': '', Node: '', State: '', VMs: 'number', 'CPU (last hour)': 'less', Memory: 'less', 'Failure tolerance': '' }),
       h('tbody', nodes.map(node =>

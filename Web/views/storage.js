@@ -13,7 +13,7 @@ import { pageOf } from '../state/address.js'
 import { useCapacity } from '../state/capacity.js'
 import { isLoaded } from '../state/cluster.js'
 import { complaintsOf } from '../state/complaints.js'
-import { carries, isAvailable, isEmpty, unreadableName, unusedVolumesOf, volumesOf } from '../state/disks.js'
+import { carries, diskAge, isAvailable, isEmpty, unreadVolumes, unreadableName, unusedVolumesOf, volumesOf } from '../state/disks.js'
 import { refusal } from '../state/session.js'
 import { byRisk, isOvercommitted } from '../state/space.js'
 import { useCluster, useStore } from '../state/store.js'
@@ -42,9 +42,14 @@ export function Storage() {
     h(Heading, { title: 'Storage', note: isLoaded(cluster, 'disks') && note }),
     problems.length > 0 && h('div.attention', h(ComplaintList, { items: complaintsOf(problems) })),
     volumes.length > 0 && h('section', h('h2.subhead', 'Volumes'), h('p.lead', firstToFill(volumes)), h(Volumes, { volumes, cluster })),
+    unreadVolumes(cluster).length > 0 && h('section', h('h2.subhead', 'Volumes'), h('dl.facts', unreadVolumes(cluster).flatMap(label => [
+      h('dt', { key: label }, h('a', { href: pageOf('storage', label) }, label)),
+      h('dd', { key: `${label}:` }, h(ConditionText, { is: volumeCondition({ label }, cluster) })),
+    ]))),
     h(Shares, { mayChange: isAdministrator }),
     h(ClusterKeys, { mayChange: isAdministrator }),
-    h('section', h('h2.subhead', 'Disks'), isLoaded(cluster, 'disks') ? h(Disks, { cluster, isAdministrator }) : h('p.quiet', 'Loading…')))
+    h('section', h('h2.subhead', 'Disks'), isLoaded(cluster, 'disks') ? h(Disks, { cluster, isAdministrator })
+      : h('p.quiet', cluster.status ? 'Unknown. The disks have not responded yet.' : 'Loading…')))
 }
 
 /** @param {{ volumes: Forecast[], cluster: Cluster }} props */
@@ -54,7 +59,7 @@ function Volumes({ volumes, cluster }) {
     Volume: volume.label, State: volumeCondition(volume, cluster).word, 'Capacity (bytes)': volume.disk.byteCount,
     'Provisioned (bytes)': volume.disk.provisionedByteCount, 'Allocated (bytes)': volume.disk.allocatedByteCount,
     'Free (bytes)': volume.disk.freeByteCount, Overcommitted: isOvercommitted(volume), 'Full at': volume.fullAt, VMs: volume.disk.machines?.length,
-    'Age of the data (seconds)': volume.disk.ageSeconds,
+    'Age of the data (seconds)': diskAge(volume.disk, cluster),
   })
   return table({ name: 'volumes', className: 'stacked volumes', rows: volumes, record },
     heads({ Volume: '', State: '', Capacity: 'number', Provisioned: 'number', Allocated: 'number', Free: 'number', Full: '', VMs: 'number' }),
@@ -95,7 +100,7 @@ function Disks({ cluster, isAdministrator }) {
     h('tbody', disks.map(disk => h('tr', { key: disk.id },
       h('td.number', locationOf(disk)),
       h('th', { scope: 'row' }, unused.has(disk.id) ? h('a', { href: pageOf('storage', disk.id) }, carries(disk)) : carries(disk),
-        disk.ageSeconds !== undefined && h('p.small.unknown', `Last read ${ageText(disk.ageSeconds)} ago`),
+        h(Age, { seconds: diskAge(disk, cluster) }),
         h(RecoveryButtons, { disk, label: unused.has(disk.id) && 'clusterSharedVolume' in disk.content ? disk.content.clusterSharedVolume.label : unreadableName(disk) })),
       h('td.number', disk.byteCount > 0 && bytes(disk.byteCount)),
       h('td.less.quiet', disk.id),
@@ -114,6 +119,9 @@ function RecoveryButtons({ disk, label }) {
   return actions.length > 0 && h('p.row', actions.map(({ label: verb, to, run }) =>
     h(to ? 'a.button.is-slim' : 'button.button.is-slim', { key: verb, href: to, onClick: run, 'aria-label': `${verb} ${label}` }, verb)))
 }
+
+/** @param {{ seconds?: number }} props */
+const Age = ({ seconds }) => seconds !== undefined && h('p.small.unknown', `Last read ${ageText(seconds)} ago`)
 
 /** @param {{ is: Condition }} props */
 const Access = ({ is }) => h('span', { title: is.word }, h(Sign, { name: is.sign, tone: is.tone, word: is.word }))

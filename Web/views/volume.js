@@ -11,7 +11,7 @@ import { eventsAbout, pageOf } from '../state/address.js'
 import { useCapacity } from '../state/capacity.js'
 import { isLoaded } from '../state/cluster.js'
 import { complaintsOf } from '../state/complaints.js'
-import { imageOf, metadataByteCount, otherCluster, unusedVolumesOf, volumesOf } from '../state/disks.js'
+import { diskAge, imageOf, metadataByteCount, otherCluster, unreadVolumes, unusedVolumesOf, volumesOf } from '../state/disks.js'
 import { problemsOfVolume } from '../state/protection.js'
 import { byRisk, isOvercommitted } from '../state/space.js'
 import { useCluster, useStore } from '../state/store.js'
@@ -33,6 +33,7 @@ export function VolumePage({ name }) {
   const cluster = useCluster()
   const session = useStore(state => state.session)
   const volume = byRisk(volumesOf(cluster), useCapacity()).find(({ label }) => label === name) ?? unusedVolumesOf(cluster).find(({ id }) => id === name)
+  if (unreadVolumes(cluster).includes(name)) return h(UnreadVolume, { label: name, cluster })
   if (!volume) return h(Missing, { what: 'volume', name, isLoading: !isLoaded(cluster, 'disks') })
   const { label, disk, usedPart } = volume
   const is = volumeCondition(volume, cluster)
@@ -48,7 +49,7 @@ export function VolumePage({ name }) {
     problems.length > 0 && h('div.attention', h(ComplaintList, { items: complaintsOf(problems) })),
     disk.grownByteCount && isUsed
       && h('p.attention', `The ${disk.backend ? 'disk' : 'LUN'} has grown to ${bytes(disk.grownByteCount)}. Grow the volume to use the new space.`),
-    isUsed && together(h(Space, { volume }), h(VMs, { volume, cluster })),
+    isUsed && together(h(Space, { volume, ageSeconds: diskAge(disk, cluster) }), h(VMs, { volume, cluster })),
     h('section', h('h2.subhead', 'Layout', h('span.quiet', 'A thick disk needs contiguous free space.')), h(ExtentMap, { disk })),
     h('div.columns', h(Details, { volume }), h('section',
       h('h2.subhead', 'Access', h('a', { href: eventsAbout(label) }, `All events for ${label}`)),
@@ -59,9 +60,21 @@ export function VolumePage({ name }) {
       && h('section', h(History, { subject: disk.content.clusterSharedVolume.id, tops: { room: disk.byteCount } })))
 }
 
-/** @param {{ volume: import('../state/space.js').Forecast }} props */
-function Space({ volume }) {
-  const { byteCount, provisionedByteCount, allocatedByteCount, freeByteCount, ageSeconds } = volume.disk
+/**
+ * A volume that the node could not read since this page was opened.
+ * @param {{ label: string, cluster: Cluster }} props
+ */
+function UnreadVolume({ label, cluster }) {
+  const is = volumeCondition({ label }, cluster)
+  return h(Page, { title: label, note: conditionText(is), actions: [] },
+    h(Heading, { title: label, is, note: `${conditionText(is)}.` }),
+    h('div.attention', h(ComplaintList, { items: complaintsOf(problemsOfVolume(label, cluster)) })),
+    h('p', 'The space and the VMs of this volume are unknown until the storage responds. ', h('a', { href: eventsAbout(label) }, `All events for ${label}`)))
+}
+
+/** @param {{ volume: import('../state/space.js').Forecast, ageSeconds?: number }} props */
+function Space({ volume, ageSeconds }) {
+  const { byteCount, provisionedByteCount, allocatedByteCount, freeByteCount } = volume.disk
   /** @param {string} title @param {number | undefined} count @param {ReactNode} [note] */
   const figure = (title, count, note) => h('div', h('dt', title), h('dd', bytesOrUnknown(count), note))
   return h('section',

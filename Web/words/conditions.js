@@ -1,3 +1,4 @@
+import { diskAge } from '../state/disks.js'
 import { isIsolated } from '../state/machines.js'
 import { faultsOfNode, problemsOfVolume } from '../state/protection.js'
 import { duration } from './times.js'
@@ -101,15 +102,16 @@ const wasStopped = (member, events) =>
 
 /**
  * The condition of a volume. Its problems come from the server.
- * @param {import('../state/disks.js').Volume} volume
+ * @param {{ label: string, disk?: SharedDiskStatus }} volume disk: absent if the node has not read it
  * @param {Cluster} cluster
  * @returns {Condition}
  */
 export function volumeCondition({ label, disk }, cluster) {
-  if (disk.volumeState === 'unused') return stopped('Not used')
+  if (disk?.volumeState === 'unused') return stopped('Not used')
   const severities = problemsOfVolume(label, cluster).map(problem => problem.severity)
-  if (severities.includes('critical')) return withAge(bad(disk.ageSeconds === undefined ? 'Critical' : 'Unreachable'), disk)
-  if (disk.ageSeconds !== undefined) return withAge(unknown('Unknown'), disk)
+  const ageSeconds = diskAge(disk, cluster)
+  if (severities.includes('critical')) return withAge(bad(ageSeconds === undefined ? 'Critical' : 'Unreachable'), { ageSeconds })
+  if (!disk || ageSeconds !== undefined) return withAge(unknown('Unknown'), { ageSeconds })
   if (severities.length > 0) return warning('Degraded')
   return disk.volumeState === 'draining' ? moving('Draining') : good('Online')
 }
@@ -121,11 +123,12 @@ export function volumeCondition({ label, disk }, cluster) {
  * @param {Cluster} cluster
  * @returns {Condition}
  */
-export function accessOf({ name, facts }, { id, content, ageSeconds }, cluster) {
+export function accessOf({ name, facts }, disk, cluster) {
+  const { id, content } = disk
   if (!facts) return unknown('Unknown')
   const problems = 'clusterSharedVolume' in content ? problemsOfVolume(content.clusterSharedVolume.label, cluster) : []
   if (!facts.disks.includes(id)) return { sign: 'none', tone: 'bad', word: 'No access' }
-  const isInDoubt = ageSeconds !== undefined || problems.some(({ kind, node }) => kind === 'storage' && node === name)
+  const isInDoubt = diskAge(disk, cluster) !== undefined || problems.some(({ kind, node }) => kind === 'storage' && node === name)
   return isInDoubt ? unknown('Unknown') : { sign: 'direct', tone: 'good', word: 'Direct' }
 }
 

@@ -19,7 +19,7 @@ export const spaceSummary = ({ label, disk: { byteCount, freeByteCount = 0, prov
  * @param {Forecast} volume
  */
 export const fullText = (volume, now = Date.now()) => volume.fullAt ? ahead(volume.fullAt, now).replace(/^./, letter => letter.toUpperCase())
-  : isOvercommitted(volume) ? 'If thin disks grow' : 'Not expected'
+  : isOvercommitted(volume) ? 'If thin disks grow' : 'No forecast'
 
 /**
  * States which volume fills up first, and why.
@@ -33,7 +33,7 @@ export function firstToFill(volumes, now = Date.now()) {
   if (fullAt) return `${label} fills up${rank}: it has ${free}, and is full ${ahead(fullAt, now)} at its current growth rate.`
   if (isOvercommitted(first)) {
     return `${label} can fill up${rank}: it has ${free}, and its thin disks can grow by ${bytes(provisionedByteCount - allocatedByteCount)}. `
-      + 'The usage history does not predict this within a year.'
+      + 'A date appears if its usage history predicts one within a year.'
   }
-  return `No volume is overcommitted or expected to fill up within a year. ${volumes.length > 1 ? `The fullest is ${label}` : label}: ${percent(usedPart)} used, ${free}.`
+  return `No volume is overcommitted or forecast to fill up within a year. ${volumes.length > 1 ? `The fullest is ${label}` : label}: ${percent(usedPart)} used, ${free}.`
 }
