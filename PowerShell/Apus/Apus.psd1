@@ -7,6 +7,7 @@
     Description = 'Manages Apus failover clusters and their VMs through the REST API.'
     PowerShellVersion = '5.1'
     CompatiblePSEditions = 'Desktop', 'Core'
+    TypesToProcess = 'Apus.Types.ps1xml'
     FormatsToProcess = 'Apus.Format.ps1xml'
     FunctionsToExport = @(
         'Export-ApusBackupKey',
@@ -22,7 +23,10 @@
         'Start-ApusVMFailover', 'Stop-ApusVMFailover', 'Add-ApusVMHardDiskDrive', 'Set-ApusVMHardDiskDrive',
         'Connect-ApusVMNetworkAdapter', 'Enable-ApusVMReplication', 'Get-ApusVMReplication', 'Remove-ApusVMReplication',
         'Sync-ApusVMReplication', 'Move-ApusVMStorage', 'Get-ApusVolume', 'New-ApusVolume', 'Remove-ApusVolume',
-        'Get-ApusRuleSet', 'Remove-ApusRuleSet', 'Set-ApusRuleSet', 'Get-ApusVMFirewall', 'Test-ApusVMFirewall'
+        'Get-ApusRuleSet', 'Remove-ApusRuleSet', 'Set-ApusRuleSet', 'Get-ApusVMFirewall', 'Test-ApusVMFirewall',
+        'Get-ApusVMHardDiskDrive', 'Remove-ApusVMHardDiskDrive', 'Add-ApusVMDvdDrive', 'Get-ApusVMDvdDrive', 'Remove-ApusVMDvdDrive',
+        'Set-ApusVMDvdDrive', 'Add-ApusVMNetworkAdapter', 'Get-ApusVMNetworkAdapter', 'Remove-ApusVMNetworkAdapter',
+        'Get-ApusVMFirmware', 'Set-ApusVMFirmware', 'Disable-ApusVMTPM', 'Enable-ApusVMTPM', 'Remove-ApusVMSavedState'
     )
     CmdletsToExport = @()
     VariablesToExport = @()

@@ -23,11 +23,12 @@ namespace Apus
     /// <summary>A connection to a cluster or to a standalone node. Its credentials are not among its properties.</summary>
     public sealed class Connection
     {
-        private readonly Hashtable state = new Hashtable();
+        // The jobs of -AsJob use the connection from other threads.
+        private readonly Hashtable state = Hashtable.Synchronized(new Hashtable());
         public string Name { get; set; }
         /// <summary>The node that receives the next request.</summary>
         public string Url { get; set; }
-        public string[] NodeUrls { get; set; }
+        public ValueList NodeUrls { get; set; }
         public int TimeoutSec { get; set; }
         public Hashtable GetState() { return state; }
         public override string ToString() { return Name; }

@@ -14,7 +14,7 @@ Test-Case 'A pipeline creates, changes, moves and deletes VMs' {
     Assert-Match (Move-ApusVM ps1 $node -PassThru | Out-String -Width 200) "ps1 +Stopped +$node +2 +64"
     Assert-Failure not-found 'ps3' { Start-ApusVM ps3 }
     Set-ApusVM ps2 -MemoryStartupBytes 256MB -MemoryMinimumBytes 128MB -MemoryPriority Low
-    Assert-Failure invalid 'minMemory' { Set-ApusVM ps2 -MemoryStartupBytes 64MB }
+    Assert-Failure invalid '-MemoryMinimumBytes' { Set-ApusVM ps2 -MemoryStartupBytes 64MB }
     Set-ApusVM ps2 -MemoryStartupBytes 64MB -MemoryMinimumBytes 0 -MemoryPriority Normal
     Assert-Failure invalid 'mapping key does not exist' { Set-ApusVM ps2 -UsbDevice key, key }
     Set-ApusVM ps2 -PciDevice @() -UsbDevice @()

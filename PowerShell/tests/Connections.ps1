@@ -57,15 +57,26 @@ Test-Case 'A change whose reply is lost is not repeated, but a read is' {
     Assert-Equal (Get-ApusNetwork -Cluster $both).Name kept
 }
 
-Test-Case 'Get-ApusVM lists 1,000 VMs with one request' {
+Test-Case 'Get-ApusVM lists 1,000 VMs with three requests' {
     $null = New-ApusVM web -MemoryStartupBytes 64MB -Image (New-GuestImage) -Bridge br0
     $json = Invoke-ApusApi /v1/machines/web | ConvertTo-Json -Depth 32 -Compress
-    $copies = foreach ($number in 1..1000) { $json.Replace('"web"', "`"web$number`"") }
+    $copies = foreach ($number in 1..1000) { $json.Replace('"web"', "`"web$number`"").Replace('"stopped"', '"running"') }
+    $mock.Replies['GET /v1/load'] = '[{ "machines": [{ "name": "web7", "cpu": 0.42 }] }]'
+    $mock.Replies['GET /v1/disks'] = ConvertTo-Json @(Invoke-ApusApi /v1/disks) -Depth 32
     $mock.Replies['GET /v1/machines'] = "[$($copies -join ',')]"
     $large = Connect-ApusCluster $mock.Url -Fingerprint $mock.Fingerprint -Token $login.Token -NotDefault
     $mock.Requests.Clear()
-    Assert-Equal (Get-ApusVM -Cluster $large).Name (1..1000).ForEach({ "web$_" })
-    Assert-Equal $mock.Requests 'GET /v1/machines'
+    $vms = Get-ApusVM -Cluster $large
+    Assert-Equal $vms.Name (1..1000).ForEach({ "web$_" })
+    Assert-Equal ($vms[6].CPUUsage, $vms[999].Volumes[0]) '42 csv1'
+    Assert-Equal $mock.Requests 'GET /v1/machines GET /v1/load GET /v1/disks'
+}
+
+Test-Case 'Get-ApusVM warns and continues if it cannot get the load or the volumes' {
+    'GET /v1/load', 'GET /v1/disks' | ForEach-Object { $mock.Replies.Remove($_) }
+    $large = Connect-ApusCluster $mock.Url -Fingerprint $mock.Fingerprint -Token $login.Token -NotDefault
+    $vms = Get-ApusVM web1? -Cluster $large -WarningVariable warnings -WarningAction SilentlyContinue
+    Assert-Equal ($vms.Count, $warnings.Count, ($null -eq $vms[0].CPUUsage), $vms[0].Volumes.Count) '10 2 True 0'
 }
 
 Test-Case 'A cmdlet follows its task on another node' {

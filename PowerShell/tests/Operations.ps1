@@ -13,7 +13,7 @@ Test-Case 'Images and networks' {
 }
 
 Test-Case 'New-ApusVM never changes an existing VM' {
-    $vm = New-ApusVM Web -MemoryStartupBytes 64MB -Image base -Bridge br0 -Tag shop
+    $vm = New-ApusVM web -MemoryStartupBytes 64MB -Image base -Bridge br0 -Tag shop
     Assert-Equal ($vm.Name, $vm.State, $vm.MemoryBytes, $vm.HardDrives.IsThin) 'web Stopped 67108864 True'
     Assert-Failure '[a-z]+' 'web' { New-ApusVM web -MemoryStartupBytes 128MB }
     Assert-Failure invalid 'multiple of 1MB' { New-ApusVM other -MemoryStartupBytes 4096 }
@@ -116,7 +116,12 @@ Test-Case 'A pipeline migrates the VMs of a node, and reports progress' {
     Assert-Match $shell.Streams.Progress.Activity 'web'
     Assert-Equal (Get-ApusVM -Node $source) ''
     $destination = (Get-ApusVM web).Node
-    Assert-Failure '[a-z]+' $destination { Move-ApusVM web $destination }
+    Assert-Failure refused "$destination.* -Node" { Move-ApusVM web $destination }
+    Assert-Failure refused "$destination.* -Node" { Move-ApusVM web $destination -WhatIf }
+    $job = "Name,Node`nweb,$source" | ConvertFrom-Csv | Move-ApusVM -AsJob -PassThru
+    Assert-Equal ($job | Receive-Job -Wait).Node $source
+    Assert-Equal (Get-ApusNode $source | Get-ApusVM).Name web
+    Assert-Equal (Get-ApusNode $destination | Get-ApusVM) ''
 }
 
 Test-Case 'Checkpoints' {
@@ -155,6 +160,8 @@ Test-Case 'Backups' {
     Backup-ApusVM web
     $copy = Get-ApusBackup web | Select-Object -First 1 | Restore-ApusVM -NewVMName copy
     Assert-Equal ($copy.Name, $copy.Notes) "copy $notes"
+    Assert-Readable (Get-ApusBackup web)
+    Assert-Readable (Get-ApusBackupPlan)
     Get-ApusBackupPlan | Remove-ApusBackupPlan -Force -AcceptLoss backup
     Assert-Equal (Get-ApusBackupPlan) ''
 }

@@ -37,6 +37,21 @@ function Assert-Failure([string] $Code, [string] $Pattern, [scriptblock] $Comman
     throw "The command did not fail: $Command"
 }
 
+# Requires that no cell of the CSV export of some objects has the name of a type instead of a value.
+function Assert-Readable([object[]] $Objects) {
+    if (-not $Objects) { throw 'There is no object to export.' }
+    foreach ($row in $Objects | ConvertTo-Csv | ConvertFrom-Csv) {
+        Assert-Equal ($row.PSObject.Properties | Where-Object Value -CMatch 'System\.|Apus\.|@\{').Name ''
+    }
+}
+
+# Returns what a command writes to the host with -WhatIf, which no stream receives.
+function Get-WhatIfText([scriptblock] $Command) {
+    $null = Start-Transcript transcript.txt
+    try { & $Command } finally { $null = Stop-Transcript }
+    (Get-Content transcript.txt) -match '^What if' -join "`n"
+}
+
 function Wait-Until([scriptblock] $Condition) {
     $deadline = (Get-Date).AddMinutes(3)
     while (-not (& $Condition)) {

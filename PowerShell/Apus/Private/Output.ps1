@@ -2,9 +2,11 @@
 
 # Converts replies to objects of the type Apus.TYPE. Each object remembers its connection, so that a pipeline stays in its cluster.
 function ConvertTo-Output([string] $OutputType, [hashtable] $Extra = @{}) {
+    begin { $lookup = @{} }
     process {
         if ($null -eq $_) { return }
         $properties = & $script:OutputTypes[$OutputType] $_
+        if ($properties['Status'] -clike '*apus *') { $properties.Status = ConvertTo-CmdletText $properties.Status }
         foreach ($entry in $Extra.GetEnumerator()) { $properties[$entry.Key] = $entry.Value }
         $properties.Cluster = $connection
         $properties.PSTypeName = "Apus.$OutputType"
@@ -16,7 +18,14 @@ function ConvertTo-TimeSpan($Amount, [double] $UnitSeconds = 1) {
     if ($null -eq $Amount) { $null } else { [timespan] [long] ($Amount * $UnitSeconds * [timespan]::TicksPerSecond) }
 }
 
-$script:OutputTypes = @{
+# Returns each problem that is a cause, with its remedy.
+function Get-ProblemText([object[]] $Problems) {
+    foreach ($protectionProblem in $Problems) {
+        if (-not $protectionProblem.causedBy) { ConvertTo-CmdletText "$($protectionProblem.message) $($protectionProblem.remedy)".Trim() }
+    }
+}
+
+$script:OutputTypes += @{
     Cluster = { param($clusterStatusReport) [ordered] @{
             Name = $clusterStatusReport.cluster
             HasQuorum = $clusterStatusReport.isOpen
@@ -24,7 +33,9 @@ $script:OutputTypes = @{
             Leader = $clusterStatusReport.leader
             Tolerance = $clusterStatusReport.tolerance
             Protection = [Apus.Values]::ToPascalCase($clusterStatusReport.protection.verdict)
-            Warnings = [Apus.Values]::ToList($clusterStatusReport.warnings)
+            Problems = [Apus.Values]::ToLines(@(Get-ProblemText $clusterStatusReport.protection.problems))
+            Notices = [Apus.Values]::ToLines(@(Get-ProblemText $clusterStatusReport.protection.notices))
+            Warnings = [Apus.Values]::ToLines($clusterStatusReport.warnings)
             ConfigurationLevel = $clusterStatusReport.configurationLevel
         } }
     Quorum = { param($clusterStatusReport) [ordered] @{
@@ -42,12 +53,12 @@ $script:OutputTypes = @{
             Summary = $validationStatus.sentence
             Nodes = [Apus.Values]::ToList($validationStatus.nodes)
             ReportPath = $validationStatus.report
-            Tests = @(foreach ($testProgress in $validationStatus.tests) {
-                    [pscustomobject] @{
-                        Id = $testProgress.id; Result = [Apus.Values]::ToPascalCase($testProgress.verdict)
-                        Title = $testProgress.title; Remark = $testProgress.remark
-                    }
-                })
+            Tests = [Apus.Values]::ToLines(@(foreach ($testProgress in $validationStatus.tests) {
+                        [pscustomobject] @{
+                            PSTypeName = 'Apus.ValidationTest'; Id = $testProgress.id; Result = [Apus.Values]::ToPascalCase($testProgress.verdict)
+                            Title = $testProgress.title; Remark = $testProgress.remark
+                        }
+                    }))
         } }
     Node = { param($nodeStatus) [ordered] @{
             Name = $nodeStatus.name
@@ -58,49 +69,24 @@ $script:OutputTypes = @{
             FreeMemoryBytes = $nodeStatus.facts.memoryAvailableMiB * [long] 1MB
             Version = $nodeStatus.facts.apusVersion
             Status = $nodeStatus.problem
+            DataAge = ConvertTo-TimeSpan $nodeStatus.ageSeconds
         } }
-    VM = { param($vmStatus)
-        $vmDefinition = $vmStatus.machine.definition
-        $vmState = [Apus.Values]::ToPascalCase($vmStatus.state)
-        if ($vmStatus.savedAt -and $vmState -eq 'Stopped') { $vmState = 'Saved' }
-        [ordered] @{
-            Name = $vmDefinition.name
-            Id = [guid] $vmDefinition.id
-            State = $vmState
-            Node = $vmStatus.owner
-            ProcessorCount = $vmDefinition.vcpus
-            MemoryBytes = $vmDefinition.memoryMiB * [long] 1MB
-            IPAddresses = [Apus.Values]::ToList($vmStatus.guest.interfaces.addresses)
-            Status = $vmStatus.note
-            Notes = $vmDefinition.description
-            Tags = [Apus.Values]::ToList($vmDefinition.tags)
-            IsTemplate = [bool] $vmDefinition.isTemplate
-            HasPendingChanges = $null -ne $vmStatus.planned
-            QemuVersion = $vmStatus.qemu.version
-            IsQemuOutdated = [bool] $vmStatus.qemu.isOutdated
-            Priority = if ($vmStatus.policy) { [Apus.Values]::ToPascalCase($vmStatus.policy.priority) } else { 'Normal' }
-            PreferredOwners = [Apus.Values]::ToList($vmStatus.policy.preferredOwners)
-            PossibleOwners = [Apus.Values]::ToList($vmStatus.policy.possibleOwners)
-            AntiAffinityClassName = $vmStatus.policy.apart
-            LastBackupTime = [Apus.Values]::ToLocalTime($vmStatus.backedUpAt)
-            HardDrives = @(foreach ($vmDisk in $vmDefinition.disks) {
-                    [pscustomobject] @{
-                        Name = $vmDisk.name; SizeBytes = [long] $vmDisk.byteCount; IsThin = [bool] $vmDisk.isThin; MaximumIOPS = $vmDisk.iopsLimit
-                    }
-                })
-            NetworkAdapters = @(foreach ($vmInterface in $vmDefinition.interfaces) {
-                    [pscustomobject] @{
-                        Name = $vmInterface.name; MacAddress = $vmInterface.mac; Network = $vmInterface.network; Bridge = $vmInterface.bridge
-                    }
-                })
+    Firmware = { param($vm) [ordered] @{
+            VMName = $vm.Name
+            Generation = $vm.Generation
+            SecureBoot = if ($vm.HasSecureBoot) { 'On' } else { 'Off' }
+            TpmEnabled = $vm.HasTpm
+            BootOrder = $vm.BootOrder
+            VMId = $vm.Id
         } }
     Checkpoint = { param($machineSnapshot) [ordered] @{
             VMName = $null
             VMId = $null
-            Name = $machineSnapshot.name
+            Name = [Apus.Values]::ToName($machineSnapshot.name, $machineSnapshot.displayName)
             CreationTime = [Apus.Values]::ToLocalTime($machineSnapshot.takenAt)
             IncludesMemory = $null -ne $machineSnapshot.memoryByteCount
             Notes = $machineSnapshot.description
+            Identifier = $machineSnapshot.name
         } }
     Disk = { param($sharedDiskStatus) [ordered] @{
             Name = $sharedDiskStatus.id
@@ -110,6 +96,7 @@ $script:OutputTypes = @{
             Volume = $sharedDiskStatus.content.clusterSharedVolume.label
             Content = "$($sharedDiskStatus.content.foreign.description)$($sharedDiskStatus.content.damaged.description)"
             SerialNumber = $sharedDiskStatus.serial
+            DataAge = ConvertTo-TimeSpan $sharedDiskStatus.ageSeconds
         } }
     Volume = { param($sharedDiskStatus) [ordered] @{
             Name = $sharedDiskStatus.content.clusterSharedVolume.label
@@ -118,13 +105,22 @@ $script:OutputTypes = @{
             SizeBytes = [long] $sharedDiskStatus.byteCount
             FreeBytes = [long] $sharedDiskStatus.freeByteCount
             Disk = $sharedDiskStatus.id
+            ProvisionedBytes = $sharedDiskStatus.provisionedByteCount
+            AllocatedBytes = $sharedDiskStatus.allocatedByteCount
+            IsOvercommitted = $sharedDiskStatus.provisionedByteCount -gt $sharedDiskStatus.byteCount
+            VMs = [Apus.Values]::ToList($sharedDiskStatus.machines.name)
+            DataAge = ConvertTo-TimeSpan $sharedDiskStatus.ageSeconds
         } }
     Image = { param($imageStatus) [ordered] @{
-            Name = $imageStatus.name
+            Name = [Apus.Values]::ToName($imageStatus.name, $imageStatus.displayName)
             SizeBytes = [long] $imageStatus.byteCount
             Volume = $imageStatus.volume
             CreationTime = [Apus.Values]::ToLocalTime($imageStatus.addedAt)
             UsedBy = [Apus.Values]::ToList($imageStatus.usedBy)
+            AllocatedBytes = $imageStatus.allocatedByteCount
+            IsSparse = [bool] $imageStatus.isSparse
+            IsIso = [bool] $imageStatus.isISO
+            Identifier = $imageStatus.name
         } }
     Network = { param($networkStatus) [ordered] @{
             Name = $networkStatus.network.name
@@ -138,7 +134,7 @@ $script:OutputTypes = @{
             Name = $ruleSetStatus.ruleSet.name
             Priority = $ruleSetStatus.ruleSet.priority
             Tags = [Apus.Values]::ToList($ruleSetStatus.ruleSet.tags)
-            Rules = [Apus.Values]::ToList($ruleSetStatus.ruleSet.rules)
+            Rules = [Apus.Values]::ToLines($ruleSetStatus.ruleSet.rules)
             VMs = [Apus.Values]::ToList($ruleSetStatus.vms)
             Notes = $ruleSetStatus.ruleSet.description
         } }
@@ -149,6 +145,7 @@ $script:OutputTypes = @{
             RuleSet = $firewallCounter.entry.ruleSet
             Position = $firewallCounter.entry.position
             Rule = $firewallCounter.entry.rule
+            Comment = ("$($firewallCounter.entry.rule)" -split ' # ', 2)[1]
             Packets = $firewallCounter.packets
             Bytes = $firewallCounter.bytes
         } }
@@ -160,6 +157,7 @@ $script:OutputTypes = @{
             RuleSet = $firewallTrace.entry.ruleSet
             Position = $firewallTrace.entry.position
             Rule = $firewallTrace.entry.rule
+            Comment = ("$($firewallTrace.entry.rule)" -split ' # ', 2)[1]
         } }
     BackupPlan = { param($backupPlanStatus) [ordered] @{
             Name = $backupPlanStatus.plan.name
@@ -223,5 +221,9 @@ $script:OutputTypes = @{
             Code = $clusterEvent.code
             VMName = $clusterEvent.machine
             User = $clusterEvent.user
+            Cause = $clusterEvent.cause
+            Changes = [Apus.Values]::ToLines(@(foreach ($settingChange in $clusterEvent.changes) {
+                        [pscustomobject] @{ PSTypeName = 'Apus.Change'; Setting = $settingChange.setting; Old = $settingChange.old; New = $settingChange.new }
+                    }))
         } }
 }

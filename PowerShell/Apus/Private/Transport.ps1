@@ -3,9 +3,7 @@
 # How long a node can take to complete a TLS handshake.
 $script:ConnectSeconds = 5
 
-function New-Failure([string] $Code, [string] $Message) {
-    [Apus.ApiException]::new($Code, $Message.Replace('--accept-loss', '-AcceptLoss'))
-}
+function New-Failure([string] $Code, [string] $Message) { [Apus.ApiException]::new($Code, $Message) }
 
 function ConvertFrom-Secret([securestring] $Secret) { [Net.NetworkCredential]::new('', $Secret).Password }
 
@@ -62,10 +60,8 @@ function Send-NodeRequest([string] $NodeUrl, [string] $Method, [string] $Path, [
     $state = $connection.GetState()
     # Only reads share a channel. On a new channel, a request without a handshake has certainly not been sent.
     $channel = $null
-    if ($Method -eq 'GET') {
-        $channel = $state.Channels[$NodeUrl]
-        $state.Channels.Remove($NodeUrl)
-    }
+    $isKept = $false
+    if ($Method -eq 'GET') { $null = $state.Channels.TryRemove($NodeUrl, [ref] $channel) }
     if (-not $channel) { $channel = [Apus.Channel]::new($state.Trust) }
     Write-Verbose "$Method $NodeUrl$Path"
     $watch = [Diagnostics.Stopwatch]::StartNew()
@@ -77,7 +73,7 @@ function Send-NodeRequest([string] $NodeUrl, [string] $Method, [string] $Path, [
             elseif (-not $channel.HasConnected -or -not (Test-NodeAlive $NodeUrl)) { $problem = 'it does not respond' }
         }
         if ($pending.Status -eq 'RanToCompletion') {
-            if ($Method -eq 'GET') { $state.Channels[$NodeUrl] = $channel }
+            $isKept = $Method -eq 'GET' -and $state.Channels.TryAdd($NodeUrl, $channel)
             $response = $pending.Result
             $cookies = $null
             $null = $response.Headers.TryGetValues('Set-Cookie', [ref] $cookies)
@@ -87,7 +83,7 @@ function Send-NodeRequest([string] $NodeUrl, [string] $Method, [string] $Path, [
             }
         }
     } finally {
-        if ($state.Channels[$NodeUrl] -ne $channel) { $channel.Dispose() }
+        if (-not $isKept) { $channel.Dispose() }
     }
     if ($channel.Rejection) { $problem = $channel.Rejection }
     if (-not $problem -and $pending.Exception) { $problem = $pending.Exception.GetBaseException().Message.TrimEnd('.') }
@@ -123,19 +119,23 @@ function Get-SessionHeader([string] $NodeUrl) {
     @{ Cookie = ConvertFrom-Secret $session.Cookie; 'Apus-Session' = ConvertFrom-Secret $session.Token }
 }
 
+# The requests that have a body, and yet change nothing.
+$script:ReadingPaths = '^/v1/(cluster/events/search|cluster/backups/impact|vm-settings/check|machines/[^/]+/(definition/preview|firewall/trace))$'
+
 # Sends a request to the current node, or else to the others. A request that changes something is sent at most once.
 function Send-Request([string] $Method, [string] $Path, [hashtable] $Headers, [string] $Json) {
     if (-not $connection.GetState().Trust) { throw (New-Failure 'signed-out' "The connection to $connection is closed. Run Connect-ApusCluster.") }
     $failures = @()
+    $isRead = $Method -eq 'GET' -or ($Method -eq 'POST' -and $Path -cmatch $script:ReadingPaths)
     foreach ($nodeUrl in @($connection.Url) + @($connection.NodeUrls -ne $connection.Url)) {
         $reply = Send-AuthorizedRequest $nodeUrl $Method $Path $Headers $Json
         if (-not $reply.Problem) {
             $connection.Url = $nodeUrl
             if ($reply.Status -in 200, 202, 204) { return $reply }
             $failure = ConvertTo-Failure $reply
-            if ($Method -ne 'GET' -or $reply.Status -ne 503) { throw $failure }
+            if (-not $isRead -or $reply.Status -ne 503) { throw $failure }
             $reply.Problem = "${nodeUrl}: $($failure.Message)"
-        } elseif ($reply.WasSent -and $Method -ne 'GET') {
+        } elseif ($reply.WasSent -and -not $isRead) {
             throw (New-Failure 'unreachable' ("The connection was lost after $Method $Path was sent to $($reply.Problem) " +
                     'The request may have taken effect, so it was not repeated. Check the result with Get-ApusTask and Get-ApusEvent.'))
         }
@@ -153,7 +153,11 @@ function Send-Request([string] $Method, [string] $Path, [hashtable] $Headers, [s
 function ConvertTo-Failure([hashtable] $Reply) {
     if ($Reply.MediaType -eq 'application/json' -and $Reply.Text -match '^\s*\{') {
         $apiError = ConvertFrom-ApiJson $Reply.Text
-        if ($apiError.message) { return New-Failure $apiError.code $apiError.message }
+        if ($apiError.message) {
+            $failure = New-Failure $apiError.code $apiError.message
+            if ($apiError.losses) { $failure.Data['Losses'] = $apiError.losses }
+            return $failure
+        }
     }
     New-Failure 'failed' "$($connection.Url) did not respond like an Apus node (HTTP $($Reply.Status)). Check the address and the port."
 }
@@ -200,7 +204,9 @@ function Update-Connection {
     $authorityText = $null
     foreach ($consoleDoor in Invoke-Route 'GET /v1/cluster/doors') {
         $doorUrl = $consoleDoor.url.TrimEnd('/')
-        if ($doorUrl -like 'https://*' -and $doorUrl -notin $connection.NodeUrls) { $connection.NodeUrls += $doorUrl }
+        if ($doorUrl -like 'https://*' -and $doorUrl -notin $connection.NodeUrls) {
+            $connection.NodeUrls = [Apus.Values]::ToList($connection.NodeUrls + $doorUrl)
+        }
         $trust.NodeNames[$doorUrl] = $consoleDoor.node
         $authorityText = $consoleDoor.authority
     }

@@ -29,9 +29,9 @@ function New-ApusBackupPlan {
     [OutputType('Apus.BackupPlan')]
     param(
         # The name of the plan.
-        [Parameter(Mandatory, Position = 0)] [string] $Name,
+        [Parameter(Mandatory, Position = 0, ValueFromPipelineByPropertyName)] [string] $Name,
         # A path that all nodes mount, or an address that starts with rest:, s3: or sftp:.
-        [Parameter(Mandatory, Position = 1)] [string] $Repository,
+        [Parameter(Mandatory, Position = 1, ValueFromPipelineByPropertyName)] [string] $Repository,
         # The VMs to back up. The default is all.
         [ValidateNotNullOrEmpty()] [object[]] $VMName,
         # Backs up only the VMs with this tag.
@@ -50,10 +50,11 @@ function New-ApusBackupPlan {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-Cmdlet $PSCmdlet -Target $Name -Action 'Create backup plan' {
+        Invoke-Cmdlet $PSCmdlet -Target $Name -Action 'Create backup plan' -Row $_ -PreviewBody { Assert-NewName BackupPlan } {
+            $identifiers = if ($VMName) { , @(foreach ($oneVM in $VMName) { (Find-OneObject VM $oneVM).Identifier }) } else { $null }
             $setBackupPlanRequest = @{
                 plan = @{
-                    name = ConvertTo-Name $Name; repository = $Repository; machines = Get-NameListArgument VMName; tag = ConvertTo-Name $Tag
+                    name = ConvertTo-Name $Name; repository = $Repository; machines = $identifiers; tag = ConvertTo-Name $Tag
                     minute = [int] $At.TotalMinutes; timeZone = ''; keep = @{ days = $KeepDays; weeks = $KeepWeeks; months = $KeepMonths; years = 0 }
                 }
             }
@@ -141,12 +142,14 @@ function Backup-ApusVM {
         [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [Alias('VM', 'VMName')] [object[]] $Name,
         # Uses only this plan.
         [object] $Plan,
+        # Runs the operation in the background, and returns a job.
+        [switch] $AsJob,
         # The connection to use instead of the default one.
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
         Invoke-ForEach $PSCmdlet VM $Name 'Back up VM' {
-            $null = Invoke-Route 'POST /v1/machines/{name}/backups' $item.Name -Body @{ plan = ConvertTo-Name $Plan }
+            $null = Invoke-Route 'POST /v1/machines/{name}/backups' $item.Identifier -Body @{ plan = ConvertTo-Name $Plan }
         }
     }
 }
@@ -167,12 +170,15 @@ function Get-ApusBackup {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        foreach ($vm in $VMName) {
-            # A deleted VM has backups too, so a plain name is not looked up.
-            if ($vm -is [string] -and -not [Management.Automation.WildcardPattern]::ContainsWildcardCharacters($vm)) {
-                Invoke-Cmdlet $PSCmdlet -Target $vm { Invoke-Route 'GET /v1/machines/{name}/backups' (ConvertTo-Name $vm) | ConvertTo-Output Backup }
-            } else {
-                Invoke-ForEach $PSCmdlet VM $vm '' { Invoke-Route 'GET /v1/machines/{name}/backups' $item.Name | ConvertTo-Output Backup }
+        foreach ($selector in $VMName) {
+            Invoke-Cmdlet $PSCmdlet -Using $selector.Cluster {
+                try { $identifiers = (Find-Object VM $selector).Identifier } catch [Apus.ApiException] {
+                    # A deleted VM has backups too. For web_1, the node would return those of an existing VM web-1.
+                    if ($_.Exception.Code -ne 'not-found' -or $selector -isnot [string]) { throw $_.Exception }
+                    if ($selector -notmatch '^[a-z0-9-]+$' -and (Get-VMByName $selector)) { throw $_.Exception }
+                    $identifiers = $selector.ToLowerInvariant()
+                }
+                foreach ($identifier in $identifiers) { Invoke-Route 'GET /v1/machines/{name}/backups' $identifier | ConvertTo-Output Backup }
             }
         }
     }
@@ -194,14 +200,15 @@ function Restore-ApusVM {
         [ValidateNotNullOrEmpty()] [string] $NewVMName,
         # The volume for the disks. The default is the one with the most free space.
         [object] $Volume,
+        # Runs the operation in the background, and returns a job.
+        [switch] $AsJob,
         # The connection to use instead of the default one.
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
         Invoke-Cmdlet $PSCmdlet -Using $Backup.Cluster -Target "$($Backup.VMName) from $($Backup.CreationTime)" -Action 'Restore VM' {
-            $volumeName = if ($Volume) { (Find-OneObject Volume $Volume).Name } else { $null }
             Invoke-Route 'POST /v1/cluster/backups/restore' -Body @{
-                machine = $Backup.VMName; id = $Backup.Id; name = ConvertTo-Name $NewVMName; volume = $volumeName
+                machine = $Backup.VMName; id = $Backup.Id; name = Get-Argument NewVMName; volume = Get-VolumeArgument
             } | ConvertTo-Output VM
         }
     }

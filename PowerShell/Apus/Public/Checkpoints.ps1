@@ -2,7 +2,7 @@
 .SYNOPSIS
 Creates a checkpoint (snapshot) of a VM. All its disks must be thin.
 .EXAMPLE
-Checkpoint-ApusVM web before-update -IncludeMemory
+Checkpoint-ApusVM web 'Before patching 2027-01' -IncludeMemory
 #>
 function Checkpoint-ApusVM {
     [CmdletBinding(SupportsShouldProcess)]
@@ -18,13 +18,15 @@ function Checkpoint-ApusVM {
         [string] $Notes,
         # Returns the checkpoint.
         [switch] $PassThru,
+        # Runs the operation in the background, and returns a job.
+        [switch] $AsJob,
         # The connection to use instead of the default one.
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
         Invoke-ForEach $PSCmdlet VM $Name 'Create checkpoint' {
-            Invoke-Route 'POST /v1/machines/{name}/snapshots' $item.Name -Body @{
-                name = ConvertTo-Name $SnapshotName; includesMemory = $IncludeMemory; description = Get-Argument Notes
+            Invoke-Route 'POST /v1/machines/{name}/snapshots' $item.Identifier -Body @{
+                name = $SnapshotName; includesMemory = $IncludeMemory; description = Get-Argument Notes
             } | ConvertTo-Output Checkpoint @{ VMName = $item.Name; VMId = $item.Id } | Where-Object { $PassThru }
         }
     }
@@ -59,22 +61,22 @@ Reverts a VM to a checkpoint, and discards all later changes to its disks.
 Restore-ApusVMCheckpoint web before-update
 #>
 function Restore-ApusVMCheckpoint {
-    [CmdletBinding(SupportsShouldProcess, ConfirmImpact = 'High', DefaultParameterSetName = 'Name')]
+    [CmdletBinding(SupportsShouldProcess, ConfirmImpact = 'High')]
     param(
-        # The VM.
-        [Parameter(Mandatory, Position = 0, ParameterSetName = 'Name')] [Alias('VM')] [object] $VMName,
-        # The name of the checkpoint.
-        [Parameter(Mandatory, Position = 1, ParameterSetName = 'Name')] [string] $Name,
-        # A checkpoint from Get-ApusVMCheckpoint.
-        [Parameter(Mandatory, ValueFromPipeline, ParameterSetName = 'Object')] [PSTypeName('Apus.Checkpoint')] $Checkpoint,
+        # The VMs, or checkpoints from Get-ApusVMCheckpoint.
+        [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [Alias('VM', 'Checkpoint', 'VMSnapshot')] [object[]] $VMName,
+        # The name of the checkpoint. Omit it for a checkpoint object.
+        [Parameter(Position = 1)] [ValidateNotNullOrEmpty()] [string] $Name,
         # Does not ask for confirmation.
         [switch] $Force,
+        # Runs the operation in the background, and returns a job.
+        [switch] $AsJob,
         # The connection to use instead of the default one.
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForCheckpoint $PSCmdlet $Checkpoint $VMName ([Management.Automation.WildcardPattern]::Escape($Name)) 'Revert to checkpoint' {
-            $null = Invoke-Route 'POST /v1/machines/{name}/snapshots/{snapshot}/revert' $item.VMName, $item.Name
+        Invoke-ForCheckpoint $PSCmdlet $VMName 'Revert to checkpoint' {
+            $null = Invoke-Route 'POST /v1/machines/{name}/snapshots/{snapshot}/revert' $ownerVM.Identifier, $item.Identifier
         }
     }
 }
@@ -86,22 +88,22 @@ Deletes checkpoints.
 Get-ApusVMCheckpoint web | Where-Object CreationTime -lt (Get-Date).AddDays(-7) | Remove-ApusVMCheckpoint
 #>
 function Remove-ApusVMCheckpoint {
-    [CmdletBinding(SupportsShouldProcess, ConfirmImpact = 'High', DefaultParameterSetName = 'Name')]
+    [CmdletBinding(SupportsShouldProcess, ConfirmImpact = 'High')]
     param(
-        # The VM.
-        [Parameter(Mandatory, Position = 0, ParameterSetName = 'Name')] [Alias('VM')] [object] $VMName,
-        # The name of the checkpoint, or a wildcard.
-        [Parameter(Mandatory, Position = 1, ParameterSetName = 'Name')] [SupportsWildcards()] [string] $Name,
-        # A checkpoint from Get-ApusVMCheckpoint.
-        [Parameter(Mandatory, ValueFromPipeline, ParameterSetName = 'Object')] [PSTypeName('Apus.Checkpoint')] $Checkpoint,
+        # The VMs, or checkpoints from Get-ApusVMCheckpoint.
+        [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [Alias('VM', 'Checkpoint', 'VMSnapshot')] [object[]] $VMName,
+        # The name of the checkpoint, or a wildcard. Omit it for a checkpoint object.
+        [Parameter(Position = 1)] [SupportsWildcards()] [ValidateNotNullOrEmpty()] [string] $Name,
         # Does not ask for confirmation.
         [switch] $Force,
+        # Runs the operation in the background, and returns a job.
+        [switch] $AsJob,
         # The connection to use instead of the default one.
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForCheckpoint $PSCmdlet $Checkpoint $VMName $Name 'Delete checkpoint' {
-            $null = Invoke-Route 'DELETE /v1/machines/{name}/snapshots/{snapshot}' $item.VMName, $item.Name
+        Invoke-ForCheckpoint $PSCmdlet $VMName 'Delete checkpoint' -AllowsWildcards {
+            $null = Invoke-Route 'DELETE /v1/machines/{name}/snapshots/{snapshot}' $ownerVM.Identifier, $item.Identifier
         }
     }
 }

@@ -42,6 +42,8 @@ function Test-ApusCluster {
         [object[]] $Disk,
         # Allows the tests to write to all empty shared disks.
         [switch] $AllEmptyDisks,
+        # Runs the operation in the background, and returns a job.
+        [switch] $AsJob,
         # The connection to use instead of the default one.
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
@@ -56,7 +58,7 @@ function Test-ApusCluster {
             $validationStatus = Invoke-Route 'GET /v1/validations/{id}/events' $validationStatus.id | Select-Object -Last 1
             $validation = $validationStatus | ConvertTo-Output Validation
             $findings = foreach ($test in $validation.Tests) {
-                if ($test.Result -eq 'Warning') { Write-Warning "$($test.Title): $($test.Remark)" }
+                if ($test.Result -eq 'Warning') { Write-NodeWarning "$($test.Title): $($test.Remark)" }
                 if ($test.Result -eq 'Failure') { "$($test.Title): $($test.Remark)" }
             }
             $validation

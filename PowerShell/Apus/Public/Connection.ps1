@@ -33,13 +33,13 @@ function Connect-ApusCluster {
     process {
         $newConnection = [Apus.Connection]::new()
         Invoke-Cmdlet $PSCmdlet -Using $newConnection -Target "$Server" {
-            $connection.NodeUrls = @(foreach ($address in $Server) { ConvertTo-NodeUrl $address })
+            $connection.NodeUrls = [Apus.Values]::ToList(@(foreach ($address in $Server) { ConvertTo-NodeUrl $address }))
             $connection.Url = $connection.NodeUrls[0]
             $connection.TimeoutSec = $TimeoutSec
             $state = $connection.GetState()
             $state.Trust = New-Trust $CertificateAuthority $Fingerprint
-            $state.Channels = @{}
-            $state.Sessions = @{}
+            $state.Channels = [Collections.Concurrent.ConcurrentDictionary[string, object]]::new()
+            $state.Sessions = [hashtable]::Synchronized(@{})
             $state.Credential = $Credential
             $state.OneTimeCode = $OneTimeCode
             if ($Token) {

@@ -22,7 +22,7 @@ function Get-ApusRuleSet {
 .SYNOPSIS
 Creates or changes a firewall rule set. Settings that you omit keep their values.
 .EXAMPLE
-Set-ApusRuleSet web -Tag web -Rule 'in accept tcp port 80,443', 'in accept tcp port 22 from 192.0.2.0/24'
+Set-ApusRuleSet web -Tag web -Rule 'in accept tcp port 80,443', 'in accept tcp port 22 from 192.0.2.0/24 # SSH for administrators'
 #>
 function Set-ApusRuleSet {
     [CmdletBinding(SupportsShouldProcess)]
@@ -30,10 +30,14 @@ function Set-ApusRuleSet {
     param(
         # The rule set: a name or an object.
         [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [object] $Name,
-        # All rules, in the order of evaluation.
-        [ValidateNotNull()] [string[]] $Rule,
+        # All rules, in the order of evaluation. A rule can end with a comment after " # ".
+        [Alias('Rules')] [ValidateNotNull()] [string[]] $Rule,
         # The rule set applies to the VMs that have one of these tags.
-        [object[]] $Tag,
+        [Alias('Tags')] [object[]] $Tag,
+        # Adds tags, and keeps the others.
+        [object[]] $AddTag,
+        # Removes tags, and keeps the others.
+        [object[]] $RemoveTag,
         # Rule sets with a lower number are evaluated first. The default is 100.
         [Nullable[int]] $Priority,
         # The description.
@@ -44,20 +48,22 @@ function Set-ApusRuleSet {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        $setName = ConvertTo-Name $Name
-        # Only the tags of a rule set can remove it from a VM.
-        $preview = { if ($null -ne $Tag) { Show-Loss @{ ruleSets = @(@{ name = $setName; tags = Get-NameListArgument Tag }) } } }
-        Invoke-Cmdlet $PSCmdlet -Target $setName -Action 'Set rule set' -Using $Name.Cluster -PreviewBody $preview {
-            $firewallRuleSet = [pscustomobject] @{ name = $setName; priority = 100; tags = @(); rules = @() }
+        Invoke-Cmdlet $PSCmdlet -Using $Name.Cluster -Row $Name {
+            $setName = ConvertTo-Name $(if ($Name -is [string]) { $Name } else { (Get-Identity RuleSet $Name).Name })
+            $previous = [pscustomobject] @{ name = $setName; priority = 100; tags = @(); rules = @() }
             $setRevision = 'none'
             foreach ($ruleSetStatus in Invoke-Route 'GET /v1/cluster/rule-sets') {
                 if ($ruleSetStatus.ruleSet.name -ne $setName) { continue }
-                $firewallRuleSet = $ruleSetStatus.ruleSet
+                $previous = $ruleSetStatus.ruleSet
                 $setRevision = $ruleSetStatus.revision
             }
+            $firewallRuleSet = $previous
             $firewallRuleSet = Merge-Field $firewallRuleSet @{
-                rules = Get-Argument Rule; tags = Get-NameListArgument Tag; priority = Get-Argument Priority; description = Get-Argument Notes
+                rules = Get-Argument Rule; tags = Get-TagArgument $previous.tags; priority = Get-Argument Priority; description = Get-Argument Notes
             }
+            $setAction = ('Change rule set', 'Create rule set')[$setRevision -eq 'none']
+            $check = { Show-Loss @{ ruleSets = @($firewallRuleSet) } }
+            if (-not (Confirm-Action $setName $setAction (Get-Difference $previous $firewallRuleSet) $check)) { return }
             Invoke-Route 'POST /v1/cluster/rule-sets' -Revision $setRevision -Body $firewallRuleSet |
                 ConvertTo-Output RuleSet | Where-Object Name -eq $setName
         }
@@ -106,8 +112,8 @@ function Get-ApusVMFirewall {
     )
     process {
         Invoke-ForEach $PSCmdlet VM $VMName '' {
-            $vmFirewallStatus = Invoke-Route 'GET /v1/machines/{name}/firewall' $item.Name
-            if ($vmFirewallStatus.problem) { Write-Warning "$($item.Name): $($vmFirewallStatus.problem)" }
+            $vmFirewallStatus = Invoke-Route 'GET /v1/machines/{name}/firewall' $item.Identifier
+            if ($vmFirewallStatus.problem) { Write-Warning "$($item.Name): $(ConvertTo-CmdletText $vmFirewallStatus.problem)" }
             foreach ($adapterFirewallStatus in $vmFirewallStatus.adapters) {
                 $adapterFirewallStatus.counters | ConvertTo-Output FirewallRule @{ VMName = $item.Name; AdapterName = $adapterFirewallStatus.adapter }
             }
@@ -152,7 +158,7 @@ function Test-ApusVMFirewall {
             $protocolNumber = switch ($Protocol) { TCP { 6 } UDP { 17 } ICMP { if ($isIPv6) { 58 } else { 1 } } }
             $typeNumber = Get-Argument IcmpType
             if ($Protocol -eq 'ICMP' -and $null -eq $typeNumber) { $typeNumber = if ($isIPv6) { 128 } else { 8 } }
-            Invoke-Route 'POST /v1/machines/{name}/firewall/trace' $item.Name -Body @{
+            Invoke-Route 'POST /v1/machines/{name}/firewall/trace' $item.Identifier -Body @{
                 adapter = Get-Argument AdapterName
                 packet = @{
                     direction = if ($Direction -eq 'Inbound') { 'in' } else { 'out' }

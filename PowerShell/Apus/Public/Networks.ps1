@@ -29,20 +29,20 @@ function New-ApusNetwork {
     [OutputType('Apus.Network')]
     param(
         # The name of the network.
-        [Parameter(Mandatory, Position = 0)] [string] $Name,
+        [Parameter(Mandatory, Position = 0, ValueFromPipelineByPropertyName)] [string] $Name,
         # The interface on each host. Without it, the network is local to each node.
         [Alias('NetAdapterName')] [string] $Uplink,
         # The VLAN on the uplink. The default is untagged.
         [Nullable[int]] $VlanId,
         # Prevents the VMs of the network from reaching each other.
-        [switch] $Isolated,
+        [Alias('IsIsolated')] [switch] $Isolated,
         # The description.
         [string] $Notes,
         # The connection to use instead of the default one.
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-Cmdlet $PSCmdlet -Target $Name -Action 'Create network' {
+        Invoke-Cmdlet $PSCmdlet -Target $Name -Action 'Create network' -Row $_ -PreviewBody { Assert-NewName Network } {
             Invoke-Route 'POST /v1/cluster/networks' -Revision none -Body @{
                 name = ConvertTo-Name $Name; uplink = Get-Argument Uplink; vlan = Get-Argument VlanId; isIsolated = Get-Argument Isolated
                 note = Get-Argument Notes
@@ -68,44 +68,8 @@ function Remove-ApusNetwork {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForEach $PSCmdlet Network $Name 'Remove network' { $null = Invoke-Route 'DELETE /v1/cluster/networks/{name}' $item.Name }
-    }
-}
-
-<#
-.SYNOPSIS
-Connects an adapter of a VM to a network.
-.EXAMPLE
-Connect-ApusVMNetworkAdapter web office
-#>
-function Connect-ApusVMNetworkAdapter {
-    [CmdletBinding(SupportsShouldProcess)]
-    param(
-        # The VMs: names, wildcards or objects.
-        [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [Alias('VM')] [object[]] $VMName,
-        # The network.
-        [Parameter(Mandatory, Position = 1)] [Alias('SwitchName')] [object] $Network,
-        # The name of the adapter.
-        [string] $AdapterName = 'lan',
-        # The connection to use instead of the default one.
-        [ValidateNotNull()] [Apus.Connection] $Cluster
-    )
-    process {
-        Invoke-ForEach $PSCmdlet VM $VMName "Connect adapter $AdapterName" {
-            Edit-VM $item {
-                param($vmDefinition)
-                if ($AdapterName -notin $vmDefinition.interfaces.name) {
-                    $adapterNames = $vmDefinition.interfaces.name -join ', '
-                    throw (New-Failure 'not-found' "$($item.Name) has no adapter $AdapterName. Its adapters are: $adapterNames")
-                }
-                $adapters = foreach ($vmInterface in $vmDefinition.interfaces) {
-                    if ($vmInterface.name -ne $AdapterName) { $vmInterface; continue }
-                    $changed = Merge-Field $vmInterface @{ network = ConvertTo-Name $Network }
-                    $changed['bridge'] = ''
-                    $changed
-                }
-                Merge-Field $vmDefinition @{ interfaces = @($adapters) }
-            }
+        Invoke-ForEach $PSCmdlet Network $Name 'Remove network' -ItemPreview { Assert-Unused $item.VMs } {
+            $null = Invoke-Route 'DELETE /v1/cluster/networks/{name}' $item.Name
         }
     }
 }

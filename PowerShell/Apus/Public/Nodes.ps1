@@ -109,13 +109,17 @@ function Suspend-ApusNode {
         [switch] $RestartVM,
         # Returns the node.
         [switch] $PassThru,
+        # Runs the operation in the background, and returns a job.
+        [switch] $AsJob,
         # The connection to use instead of the default one.
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
         Invoke-ForEach $PSCmdlet Node $Name 'Pause node' {
-            $clusterChange = Invoke-Route 'POST /v1/nodes/{name}/pause' $item.Name -Body @{ drain = $Drain; restartsVMs = $RestartVM }
-            Wait-Change $clusterChange
+            Invoke-Idempotent {
+                $clusterChange = Invoke-Route 'POST /v1/nodes/{name}/pause' $item.Name -Body @{ drain = $Drain; restartsVMs = $RestartVM }
+                Wait-Change $clusterChange
+            } { if (-not $Drain -and $item.State -eq 'Paused') { "$($item.Name) is already paused." } }
             if ($PassThru) { Find-Object Node $item }
         }
     }
@@ -137,13 +141,17 @@ function Resume-ApusNode {
         [switch] $Failback,
         # Returns the node.
         [switch] $PassThru,
+        # Runs the operation in the background, and returns a job.
+        [switch] $AsJob,
         # The connection to use instead of the default one.
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
         Invoke-ForEach $PSCmdlet Node $Name 'Resume node' {
-            $clusterChange = Invoke-Route 'POST /v1/nodes/{name}/resume' $item.Name -Body @{ failback = $Failback }
-            Wait-Change $clusterChange
+            Invoke-Idempotent {
+                $clusterChange = Invoke-Route 'POST /v1/nodes/{name}/resume' $item.Name -Body @{ failback = $Failback }
+                Wait-Change $clusterChange
+            } { if ($item.State -eq 'Up') { "$($item.Name) is not paused." } }
             if ($PassThru) { Find-Object Node $item }
         }
     }

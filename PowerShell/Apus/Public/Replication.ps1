@@ -37,7 +37,7 @@ function Get-ApusVMReplication {
         $replications = @{}
         Invoke-ForEach $PSCmdlet VM $VMName '' {
             if (-not $replications[$connection]) { $replications[$connection] = @{ All = Invoke-Route 'GET /v1/replicas' | ConvertTo-Output Replication } }
-            $replications[$connection].All | Where-Object VMName -eq $item.Name
+            $replications[$connection].All | Select-Replication $item
         }
     }
 }
@@ -69,15 +69,15 @@ function Enable-ApusVMReplication {
         Invoke-ForEach $PSCmdlet VM $VMName 'Enable replication' {
             if ($null -ne $RecoveryHistory -and -not $Force) {
                 foreach ($replicaStatus in Invoke-Route 'GET /v1/replicas') {
-                    if ($replicaStatus.name -ne $item.Name -or $replicaStatus.settings.keepHours -le $RecoveryHistory) { continue }
+                    if ($replicaStatus.name -ne $item.Identifier -or $replicaStatus.settings.keepHours -le $RecoveryHistory) { continue }
                     $question = "Delete the recovery points of $($item.Name) that are older than $RecoveryHistory h?"
                     if (-not $PSCmdlet.ShouldContinue($question, 'Shorten the recovery history')) { return }
                 }
             }
             Invoke-Route 'POST /v1/replicas' -Body @{
-                selection = @{ names = @($item.Name) }; site = ConvertTo-Name $Site
+                selection = @{ names = @($item.Identifier) }; site = ConvertTo-Name $Site
                 options = @{ intervalSeconds = Get-Argument ReplicationFrequencySec; keepHours = Get-Argument RecoveryHistory }
-            } | ConvertTo-Output Replication | Where-Object VMName -eq $item.Name
+            } | ConvertTo-Output Replication | Select-Replication $item
         }
     }
 }
@@ -93,11 +93,13 @@ function Sync-ApusVMReplication {
     param(
         # The VMs: names, wildcards or objects.
         [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [Alias('VM')] [object[]] $VMName,
+        # Runs the operation in the background, and returns a job.
+        [switch] $AsJob,
         # The connection to use instead of the default one.
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForEach $PSCmdlet VM $VMName 'Replicate VM' { $null = Invoke-Route 'POST /v1/machines/{name}/replicate' $item.Name }
+        Invoke-ForEach $PSCmdlet VM $VMName 'Replicate VM' { $null = Invoke-Route 'POST /v1/machines/{name}/replicate' $item.Identifier }
     }
 }
 
@@ -119,7 +121,7 @@ function Remove-ApusVMReplication {
     )
     process {
         Invoke-ForEach $PSCmdlet VM $VMName 'Stop replication' {
-            $null = Invoke-Route 'POST /v1/replicas/remove' -Body @{ selection = @{ names = @($item.Name) } }
+            $null = Invoke-Route 'POST /v1/replicas/remove' -Body @{ selection = @{ names = @($item.Identifier) } }
         }
     }
 }
@@ -142,12 +144,14 @@ function Start-ApusVMFailover {
         [switch] $Force,
         # The protections that VMs may lose, such as encryption. The cluster refuses any other loss.
         [ValidateNotNullOrEmpty()] [string[]] $AcceptLoss,
+        # Runs the operation in the background, and returns a job.
+        [switch] $AsJob,
         # The connection to use instead of the default one.
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
         Invoke-ForEach $PSCmdlet VM $VMName ('Fail over', 'Test failover')[$AsTest.IsPresent] {
-            $siteFailoverRequest = @{ vms = @{ names = @($item.Name) } }
+            $siteFailoverRequest = @{ vms = @{ names = @($item.Identifier) } }
             if ($AsTest) { Invoke-Route 'POST /v1/site-failover/test' -Body $siteFailoverRequest | Receive-FailoverResult }
             else { Invoke-Route 'POST /v1/site-failover/start' -Body $siteFailoverRequest | Receive-FailoverResult }
         }
@@ -170,7 +174,7 @@ function Stop-ApusVMFailover {
     )
     process {
         Invoke-ForEach $PSCmdlet VM $VMName 'Stop test failover' {
-            $null = Invoke-Route 'POST /v1/site-failover/test/stop' -Body @{ vms = @{ names = @($item.Name) } } | Receive-FailoverResult
+            $null = Invoke-Route 'POST /v1/site-failover/test/stop' -Body @{ vms = @{ names = @($item.Identifier) } } | Receive-FailoverResult
         }
     }
 }
@@ -193,7 +197,7 @@ function Complete-ApusVMFailover {
     )
     process {
         Invoke-ForEach $PSCmdlet VM $VMName 'Commit failover' {
-            $null = Invoke-Route 'POST /v1/site-failover/commit' -Body @{ vms = @{ names = @($item.Name) } } | Receive-FailoverResult
+            $null = Invoke-Route 'POST /v1/site-failover/commit' -Body @{ vms = @{ names = @($item.Identifier) } } | Receive-FailoverResult
         }
     }
 }

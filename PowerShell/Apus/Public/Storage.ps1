@@ -23,6 +23,8 @@ function Get-ApusDisk {
 Gets the volumes that store VMs.
 .EXAMPLE
 Get-ApusVolume | Where-Object FreeBytes -lt 100GB
+.EXAMPLE
+Get-ApusVolume | Where-Object IsOvercommitted | Get-ApusVM | Sort-Object ProvisionedBytes
 #>
 function Get-ApusVolume {
     [CmdletBinding()]
@@ -49,17 +51,23 @@ function New-ApusVolume {
     [OutputType('Apus.Volume')]
     param(
         # The label of the volume.
-        [Parameter(Mandatory, Position = 0)] [string] $Name,
+        [Parameter(Mandatory, Position = 0, ValueFromPipelineByPropertyName)] [string] $Name,
         # The disk, or its ID.
         [Parameter(Mandatory, Position = 1, ValueFromPipeline)] [object] $Disk,
         # The connection to use instead of the default one.
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        foreach ($found in Invoke-Cmdlet $PSCmdlet -Using $Disk.Cluster { Find-OneObject Disk $Disk }) {
+        $findDisk = {
+            $candidate = Find-Argument Disk
+            if ($candidate.Name -eq $Name) { throw (New-Failure 'invalid' 'Specify the label of the volume with -Name.') }
+            $candidate
+        }
+        foreach ($found in Invoke-Cmdlet $PSCmdlet -Using $Disk.Cluster $findDisk) {
             $request = @{ Using = $found.Cluster; Target = $found.Name; Action = "Format as volume $Name" }
             Invoke-Cmdlet $PSCmdlet @request {
                 $null = Invoke-Route 'POST /v1/disks/initialize' -Body @{ disk = $request.Target; label = $Name; force = $false }
+                $connection.GetState().Remove('volumes')
                 & $script:Kinds.Volume.List | Where-Object Disk -eq $request.Target
             }
         }
@@ -83,7 +91,9 @@ function Remove-ApusVolume {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForEach $PSCmdlet Volume $Name 'Remove volume' { $null = Invoke-Route 'POST /v1/disks/remove' -Body @{ volume = $item.Disk } }
+        Invoke-ForEach $PSCmdlet Volume $Name 'Remove volume' -ItemPreview { Assert-Unused $item.VMs } {
+            $null = Invoke-Route 'POST /v1/disks/remove' -Body @{ volume = $item.Disk }
+        }
     }
 }
 
@@ -99,85 +109,18 @@ function Move-ApusVMStorage {
         # The VMs: names, wildcards or objects.
         [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [Alias('VM', 'VMName')] [object[]] $Name,
         # The destination.
-        [Parameter(Mandatory, Position = 1)] [object] $Volume,
+        [Parameter(Mandatory, Position = 1, ValueFromPipelineByPropertyName)] [object] $Volume,
         # The disks to move. The default is all.
         [ValidateNotNullOrEmpty()] [object[]] $DiskName,
+        # Runs the operation in the background, and returns a job.
+        [switch] $AsJob,
         # The connection to use instead of the default one.
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForEach $PSCmdlet VM $Name 'Move disks' {
-            $null = Invoke-Route 'POST /v1/machines/{name}/move-disks' $item.Name -Body @{
-                volume = (Find-OneObject Volume $Volume).Name; disks = Get-NameListArgument DiskName
-            }
-        }
-    }
-}
-
-<#
-.SYNOPSIS
-Adds an empty disk to a VM.
-.EXAMPLE
-Add-ApusVMHardDiskDrive web data -SizeBytes 200GB
-#>
-function Add-ApusVMHardDiskDrive {
-    [CmdletBinding(SupportsShouldProcess)]
-    param(
-        # The VMs: names, wildcards or objects.
-        [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [Alias('VM')] [object[]] $VMName,
-        # The name of the disk, which the guest sees as its serial number.
-        [Parameter(Mandatory, Position = 1)] [string] $DiskName,
-        # The size.
-        [Parameter(Mandatory)] [long] $SizeBytes,
-        # Allocates the whole disk. By default, the disk is thin.
-        [switch] $Fixed,
-        # The connection to use instead of the default one.
-        [ValidateNotNull()] [Apus.Connection] $Cluster
-    )
-    process {
-        Invoke-ForEach $PSCmdlet VM $VMName "Add disk $DiskName" {
-            Edit-VM $item {
-                param($vmDefinition)
-                $vmDisk = @{ name = ConvertTo-Name $DiskName; byteCount = (ConvertTo-MiB $SizeBytes) * 1MB; isThin = -not $Fixed }
-                Merge-Field $vmDefinition @{ disks = @($vmDefinition.disks) + $vmDisk }
-            }
-        }
-    }
-}
-
-<#
-.SYNOPSIS
-Grows a disk of a VM, or limits its I/O.
-.EXAMPLE
-Set-ApusVMHardDiskDrive web system -SizeBytes 80GB -MaximumIOPS 500
-#>
-function Set-ApusVMHardDiskDrive {
-    [CmdletBinding(SupportsShouldProcess)]
-    param(
-        # The VMs: names, wildcards or objects.
-        [Parameter(Mandatory, Position = 0, ValueFromPipeline)] [Alias('VM')] [object[]] $VMName,
-        # The name of the disk.
-        [Parameter(Mandatory, Position = 1)] [string] $DiskName,
-        # The new size.
-        [long] $SizeBytes,
-        # The maximum number of reads and writes per second, or 0 for no limit.
-        [Nullable[int]] $MaximumIOPS,
-        # The connection to use instead of the default one.
-        [ValidateNotNull()] [Apus.Connection] $Cluster
-    )
-    process {
-        Invoke-ForEach $PSCmdlet VM $VMName "Change disk $DiskName" {
-            Edit-VM $item {
-                param($vmDefinition)
-                if ($DiskName -notin $vmDefinition.disks.name) {
-                    throw (New-Failure 'not-found' "$($item.Name) has no disk $DiskName. Its disks are: $($vmDefinition.disks.name -join ', ')")
-                }
-                $limit = Get-Argument MaximumIOPS
-                if ($limit -eq 0) { $limit = '' }
-                $disks = foreach ($vmDisk in $vmDefinition.disks) {
-                    if ($vmDisk.name -eq $DiskName) { Merge-Field $vmDisk @{ byteCount = Get-Argument SizeBytes; iopsLimit = $limit } } else { $vmDisk }
-                }
-                Merge-Field $vmDefinition @{ disks = @($disks) }
+        Invoke-ForEach $PSCmdlet VM $Name 'Move disks' -ItemPreview { Get-VolumeArgument } {
+            $null = Invoke-Route 'POST /v1/machines/{name}/move-disks' $item.Identifier -Body @{
+                volume = Get-VolumeArgument; disks = Get-NameListArgument DiskName
             }
         }
     }
@@ -214,18 +157,19 @@ function Add-ApusImage {
     [OutputType('Apus.Image')]
     param(
         # The name of the image.
-        [Parameter(Mandatory, Position = 0)] [string] $Name,
+        [Parameter(Mandatory, Position = 0, ValueFromPipelineByPropertyName)] [string] $Name,
         # A URL that the node downloads, or an absolute path on the connected node.
-        [Parameter(Mandatory, Position = 1)] [Alias('Uri')] [string] $Path,
+        [Parameter(Mandatory, Position = 1, ValueFromPipelineByPropertyName)] [Alias('Uri')] [string] $Path,
         # The volume for the image. The default is the one with the most free space.
         [object] $Volume,
+        # Runs the operation in the background, and returns a job.
+        [switch] $AsJob,
         # The connection to use instead of the default one.
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-Cmdlet $PSCmdlet -Target $Name -Action 'Add image' {
-            $volumeName = if ($Volume) { (Find-OneObject Volume $Volume).Name } else { $null }
-            Invoke-Route 'POST /v1/images' -Body @{ name = ConvertTo-Name $Name; path = $Path; volume = $volumeName } | ConvertTo-Output Image
+        Invoke-Cmdlet $PSCmdlet -Target $Name -Action 'Add image' -Row $_ -PreviewBody { Get-VolumeArgument; Assert-NewName Image } {
+            Invoke-Route 'POST /v1/images' -Body @{ name = $Name; path = $Path; volume = Get-VolumeArgument } | ConvertTo-Output Image
         }
     }
 }
@@ -247,6 +191,8 @@ function Remove-ApusImage {
         [ValidateNotNull()] [Apus.Connection] $Cluster
     )
     process {
-        Invoke-ForEach $PSCmdlet Image $Name 'Remove image' { $null = Invoke-Route 'DELETE /v1/images/{name}' $item.Name }
+        Invoke-ForEach $PSCmdlet Image $Name 'Remove image' -ItemPreview { Assert-Unused $item.UsedBy } {
+            $null = Invoke-Route 'DELETE /v1/images/{name}' $item.Identifier
+        }
     }
 }

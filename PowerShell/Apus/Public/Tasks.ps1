@@ -62,33 +62,3 @@ function Stop-ApusTask {
         }
     }
 }
-
-<#
-.SYNOPSIS
-Gets the events of the cluster, oldest first.
-.EXAMPLE
-Get-ApusEvent -Severity Warning, Error -Newest 20
-#>
-function Get-ApusEvent {
-    [CmdletBinding(PositionalBinding = $false)]
-    [OutputType('Apus.Event')]
-    param(
-        # Gets only the events after this ID.
-        [uint64] $After = 0,
-        # Gets only the events about this VM.
-        [SupportsWildcards()] [string] $VMName,
-        # Gets only the events with these severities.
-        [ValidateSet('Information', 'Warning', 'Error')] [string[]] $Severity,
-        # Gets only this many of the newest events.
-        [ValidateRange(1, 1000000)] [int] $Newest = 1000000,
-        # The connection to use instead of the default one.
-        [ValidateNotNull()] [Apus.Connection] $Cluster
-    )
-    process {
-        Invoke-Cmdlet $PSCmdlet {
-            Invoke-Route 'GET /v1/cluster/events/{after}' $After | ConvertTo-Output Event |
-                Where-Object { (-not $VMName -or $_.VMName -like $VMName) -and (-not $Severity -or $_.Severity -in $Severity) } |
-                Select-Object -Last $Newest
-        }
-    }
-}
