@@ -120,6 +120,7 @@ Test-Case '-AsJob returns a job for each VM, and -Force powers off a guest that 
     $job = Remove-ApusVM empty -Force -AsJob | Wait-Job
     Assert-Equal ($job.State, $job.JobStateInfo.Reason.InnerException.Code) 'Failed refused'
     Assert-Failure '' 'empty is not stopped.*Stop-ApusVM empty$' { $job | Receive-Job }
+    Assert-Failure '' '-SwitchName: ' { New-ApusVM other -SwitchName none -AsJob | Receive-Job -Wait }
     Assert-Equal (Stop-ApusVM empty -AsJob -WhatIf) ''
     & (Get-Module Apus) { $script:ShutdownSeconds = 1 }
     Assert-Match (Stop-ApusVM empty -Force 3>&1) 'powered off, because its guest did not shut down'

@@ -69,9 +69,9 @@ function Test-ChangeRequest($ChangedVM, $changeMachineRequest) {
 
 # Warns if the change concerns the resources of the VM, and no node could start it then.
 function Show-StartWarning($changeMachineRequest) {
+    $before, $after = $changeMachineRequest.basis, $changeMachineRequest.definition
     foreach ($key in 'memoryMiB', 'minMemoryMiB', 'vcpus', 'firmware', 'secureBoot', 'tpm', 'interfaces', 'pciDevices', 'usbDevices') {
-        if ((ConvertTo-ApiJson @($changeMachineRequest.basis.$key)) -ceq (ConvertTo-ApiJson @($changeMachineRequest.definition.$key))) { continue }
-        return Show-StartOutlook $changeMachineRequest.definition
+        if ((ConvertTo-ApiJson @($before.$key)) -cne (ConvertTo-ApiJson @($after.$key))) { return Show-StartOutlook $after }
     }
 }
 

@@ -134,6 +134,7 @@ $script:MessageParts = [regex] ('(?m)"[^"\n]*"|Valid fields: .*|`apus (?<command
 # Returns a parameter as the user has written it: by its name, by an alias, or as the column of a row.
 function Get-TypedParameter([string] $ParameterName) {
     if ($RowColumns -and $RowColumns[$ParameterName]) { return "Column $($RowColumns[$ParameterName].Name)" }
+    if ($script:TypedInForeground[$ParameterName]) { return $script:TypedInForeground[$ParameterName] }
     $statement = $Cmdlet.MyInvocation.Statement
     if (-not $statement) { $statement = $Cmdlet.MyInvocation.Line }
     $typed = foreach ($match in [regex]::Matches("$statement", '(?<=\s-)\w+')) { $match.Value }

@@ -18,10 +18,10 @@ function New-VMDocument {
         if ($Image -like '*.iso') { throw (New-IsoFailure Image) }
         $vmDocument.image = $Image
     } elseif ($Image) {
-        $libraryImage = Find-Argument Image
-        $vmDocument[('image', 'cdrom')[$libraryImage.IsIso]] = $libraryImage.Identifier
-        if ($libraryImage.IsIso -and -not $diskMiB -and -not $Definition.ContainsKey('disks')) {
-            Write-Warning "$($libraryImage.Name) is an ISO image, so $Name gets a DVD drive and no disk. For a disk, add -NewVHDSizeBytes."
+        $chosenImage = Find-Argument Image
+        $vmDocument[('image', 'cdrom')[$chosenImage.IsIso]] = $chosenImage.Identifier
+        if ($chosenImage.IsIso -and -not $diskMiB -and -not $Definition.ContainsKey('disks')) {
+            Write-Warning "$($chosenImage.Name) is an ISO image, so $Name gets a DVD drive and no disk. For a disk, add -NewVHDSizeBytes."
         }
     }
     if ($vmDocument.image -or $diskMiB) {
