@@ -22,7 +22,8 @@ struct DegradedClusterTests {
     private func acknowledgeWarning(_ stage: ConsoleStage, _ browser: Browser) async throws {
         try await stage.visit("")
         _ = try await stage.lab.apus(["cluster", "quorum", "set", "--witness-maintenance", "on", "--yes"])
-        try await browser.see("1 problem needs attention. The cluster loses quorum", within: .seconds(60))
+        try await browser.see("The cluster loses quorum", within: .seconds(60))
+        try await browser.see("1 problem needs attention.")
         try await browser.click(.button, "Acknowledge…")
         try await browser.write("<b>Array</b> update", into: "Reason")
         try await browser.press(.enter)

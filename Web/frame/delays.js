@@ -11,5 +11,5 @@ export function Delays() {
   const { headline, details } = delayText(cluster)
   return h('section.delays', { 'aria-label': 'Delayed data' },
     h(Sign, { name: 'unknown', tone: 'unknown' }),
-    h('p', h('b', { role: 'status' }, headline), ` ${details} A node or a disk is slow to respond.`))
+    h('p', h('b', { role: 'status' }, headline), ` ${details} `, h('span.less', 'A node or a disk is slow to respond.')))
 }

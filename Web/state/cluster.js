@@ -20,8 +20,9 @@ export function fold(cluster, changes) {
   // The last measurement of an unreachable node must not appear as current.
   const absent = status?.nodes.filter(node => !node.isPresent && cluster.load.has(node.name)).map(node => node.name) ?? []
   const delayed = changes.delayed ?? cluster.delayed
-  // The first line omits a source that is delayed. An empty source can later end its delay without a line of its own.
-  const awaited = delayed.map(({ source }) => source).filter(source => !changes[source] && (!cluster.status || cluster.awaited.includes(source)))
+  // The first line has no entries for a source that has never replied. An empty source ends its delay without any entries.
+  const awaited = delayed.map(({ source }) => source)
+    .filter(source => source !== 'cluster' && !changes[source]?.length && (!cluster.status || cluster.awaited.includes(source)))
   return {
     status, delayed, awaited,
     nodes: merge(cluster.nodes, changes.nodes, node => node.name, evicted),

@@ -57,9 +57,9 @@ let silentSeconds = 0
  */
 function watchSilence() {
   const { cluster, connection, session, hasSessionEnded } = current()
-  const expectsData = cluster.status && connection.isLive && session?.cluster && !session.lacksSecondFactor && !hasSessionEnded && !document.hidden
+  const expectsData = connection.isLive && session?.cluster && !session.lacksSecondFactor && !hasSessionEnded && !document.hidden
   silentSeconds = expectsData ? silentSeconds + 1 : 0
-  if (silentSeconds > secondsWithoutStream) lose()
+  if (silentSeconds > (cluster.status ? secondsWithoutStream : responseTimeout / 1000)) lose()
 }
 
 /** @param {AbortSignal} signal */

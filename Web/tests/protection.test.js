@@ -63,7 +63,7 @@ test('One cause is one banner with the tone of its worst effect, and counts once
   const protection = { ...report([effect, cause]), verdict: 'critical', summary: '1 problem needs attention.' }
   const banners = complaints(clusterWith(protection))
   assert.deepEqual(banners.map(({ tone, effects, warningID }) => [tone, effects, warningID]), [['bad', ['No failover.'], undefined]])
-  assert.deepEqual(verdictOf(protection, banners), { sign: 'bad', tone: 'bad', word: '1 problem needs attention. No witness.' })
+  assert.deepEqual(verdictOf(protection, banners), { sign: 'bad', tone: 'bad', word: 'No witness. 1 problem needs attention.' })
   assert.deepEqual(complaintsOf([effect]).map(({ what }) => what), [effect.message])
 })
 
@@ -83,6 +83,11 @@ test('A SAN outage is one banner that links its volume, and the console adds non
   })
   assert.deepEqual(complaints(cluster).map(({ what, effects, to }) => [what, effects, to]), [[outage.message, [effect.message], '#/storage/csv1']])
   assert.deepEqual(['csv1', 'csv2'].map(label => problemsOfVolume(label, cluster)), [[outage], []])
+})
+
+test('The top bar does not repeat a problem that the summary names', () => {
+  const summary = 'n1 has no quorum. 1 problem needs attention.'
+  assert.equal(verdictOf({ ...report([]), summary }, [{ what: 'n1 has no quorum. Start n2.' }]).word, summary)
 })
 
 test('A delayed report is unknown, even if it found no problems', () => {

@@ -7,12 +7,12 @@ import { VMLink, vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { planSummary, withoutPlan } from '../state/backup-summary.js'
 import { route, useAnswer } from '../state/calls.js'
-import { delayOf, isLoaded } from '../state/cluster.js'
+import { isLoaded } from '../state/cluster.js'
 import { volumesOf } from '../state/disks.js'
 import { isStopped, isTemplate, nameOf, sortedMachines } from '../state/machines.js'
 import { mayRunHere } from '../state/replication.js'
-import { machineCondition, unknown } from '../words/conditions.js'
-import { ageText } from '../words/delays.js'
+import { isOvercommitted } from '../state/space.js'
+import { machineCondition, volumeCondition } from '../words/conditions.js'
 import { bytes, grouped, outOf, percent, some } from '../words/numbers.js'
 import { moment } from '../words/times.js'
 
@@ -34,18 +34,20 @@ const Rows = ({ rows, none }) => rows.length === 0 ? h('p.quiet', none) : togeth
 const StorageUse = ({ cluster }) => h('section',
   h('h2.subhead', 'Storage use', h('a', { href: pageOf('storage') }, 'All volumes')),
   h(Rows, {
-    none: isLoaded(cluster, 'disks') ? 'The cluster has no volume.' : 'Loading…',
+    none: isLoaded(cluster, 'disks') ? 'The cluster has no volume.' : 'Unknown. The storage has not responded.',
     rows: volumesOf(cluster).sort((a, b) => b.usedPart - a.usedPart).map(volume => h('li', { key: volume.id },
-      h('a', { href: pageOf('storage', volume.label) }, volume.label), h(VolumeUse, { volume, age: volume.disk.ageSeconds ?? delayOf(cluster, 'disks') }))),
+      h('a', { href: pageOf('storage', volume.label) }, volume.label), h(VolumeUse, { volume, cluster }))),
   }))
 
-/** @param {{ volume: import('../state/disks.js').Volume, age?: number }} props age: of old values, in seconds */
-function VolumeUse({ volume: { usedPart, disk: { byteCount, freeByteCount, provisionedByteCount = 0 } }, age }) {
-  if (age !== undefined) return h(ConditionText, { is: unknown(`Unknown for ${ageText(age)}`) })
+/** @param {{ volume: import('../state/disks.js').Volume, cluster: Cluster }} props */
+function VolumeUse({ volume, cluster }) {
+  const { byteCount, freeByteCount, provisionedByteCount = 0, ageSeconds } = volume.disk
+  const is = volumeCondition(volume, cluster)
+  if (ageSeconds !== undefined || is.tone === 'bad') return h(ConditionText, { is })
   return freeByteCount === undefined ? h('span.quiet', 'Unknown') : together(
-    h('span', `${outOf(bytes(byteCount - freeByteCount), bytes(byteCount))} (${percent(usedPart)})`),
-    h(Bar, { part: usedPart, isWide: true }),
-    provisionedByteCount > byteCount && h('small.quiet', `Overcommitted: ${bytes(provisionedByteCount)} provisioned`))
+    h('span', `${outOf(bytes(byteCount - freeByteCount), bytes(byteCount))} (${percent(volume.usedPart)})`),
+    h(Bar, { part: volume.usedPart, isWide: true }),
+    isOvercommitted(volume) && h('small.quiet', `Overcommitted: ${bytes(provisionedByteCount)} provisioned`))
 }
 
 /** @param {{ cluster: Cluster }} props */

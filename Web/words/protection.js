@@ -20,7 +20,7 @@ export function reportCondition(report) {
 }
 
 /**
- * The line of the top bar: the server's summary, which the CLI also prints, and the worst problem.
+ * The line of the top bar: the worst problem, and the server's summary, which the CLI also prints.
  * @param {ProtectionReport | undefined} report
  * @param {import('../state/complaints.js').Complaint[]} banners the worst first
  * @param {boolean} [isDelayed] whether the report is out of date
@@ -29,7 +29,8 @@ export function reportCondition(report) {
 export function verdictOf(report, banners, isDelayed = false) {
   const condition = reportCondition(report)
   if (report && isDelayed) return unknown(`The cluster status is out of date. Last report: ${report.summary}`)
-  return report && banners.length > 0 ? { ...condition, word: `${report.summary} ${banners[0].what.replace(/(?<=\.) [^]*/, '')}` } : condition
+  const worst = banners[0]?.what.replace(/(?<=\.) [^]*/, '')
+  return report && worst && !report.summary.includes(worst) ? { ...condition, word: `${worst} ${report.summary}` } : condition
 }
 
 const impacts = {
