@@ -1,4 +1,4 @@
-import { leadingChanges } from '../words/events.js'
+import { causeOf, leadingChanges } from '../words/events.js'
 import { grouped } from '../words/numbers.js'
 import { h, together, useState } from './element.js'
 
@@ -8,7 +8,8 @@ const changesShown = 5
  * What an event changed, and its cause.
  * @param {{ event: ClusterEvent, search?: string }} props search: the words that the user looks for
  */
-export function EventDetails({ event: { changes = [], cause }, search = '' }) {
+export function EventDetails({ event, search = '' }) {
+  const [changes, cause] = [event.changes ?? [], causeOf(event)]
   const [showsAll, setShowsAll] = useState(false)
   const shown = showsAll ? changes : leadingChanges(changes, search, changesShown)
   return together(

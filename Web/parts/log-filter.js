@@ -29,10 +29,10 @@ export function LogFilterBar({ filter, set, example, children }) {
   const [wantsRange, setWantsRange] = useState(false)
   const isRange = !periods.has(filter.since) && Boolean(wantsRange || filter.since || filter.until)
   /** @param {'about' | 'object' | 'user'} key @param {string} label @param {Attributes} attributes */
-  const text = (key, label, attributes) => h('label', { className: key }, h('span', label),
+  const text = (key, label, attributes) => h('label', { className: `by-${key}` }, h('span', label),
     h(DelayedInput, { value: filter[key], set: value => set({ [key]: value }), attributes: { type: 'search', spellCheck: false, ...attributes } }))
   /** @param {'since' | 'until'} key @param {string} label @param {number} offset in milliseconds */
-  const time = (key, label, offset) => h('label.time', h('span', label),
+  const time = (key, label, offset) => h('label', h('span', label),
     h(DelayedInput, {
       value: localTime(filter[key]), attributes: { type: 'datetime-local', max: '9999-12-31T23:59' },
       set: value => set({ [key]: value && new Date(Date.parse(value) + offset).toISOString() }),
@@ -52,9 +52,9 @@ export function LogFilterBar({ filter, set, example, children }) {
         h('option', { value: '' }, 'Any time'),
         [...periods].map(([value, { label }]) => h('option', { key: value, value }, label)),
         h('option', { value: 'range' }, 'Custom range'))),
-    // The range includes all of its last minute.
-    isRange && time('since', 'From', 0), isRange && time('until', 'To', 59_999),
     children,
+    // The range includes all of its last minute.
+    isRange && h('div.time-range', time('since', 'From', 0), time('until', 'To', 59_999)),
     Object.values(filter).some(Boolean) && h('button.button', { onClick: () => { setWantsRange(false); set(noFilter) } }, 'Clear filter'))
 }
 

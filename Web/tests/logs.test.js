@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { filterIn, localTime, noFilter, queryOf, searchOf } from '../state/log-filter.js'
 import { allAuditRecords, allEvents, withNewest } from '../state/log-pages.js'
-import { changeText, leadingChanges } from '../words/events.js'
+import { causeOf, changeText, leadingChanges } from '../words/events.js'
 
 const events = (...ids) => ids.map(id => ({ id }))
 
@@ -47,4 +47,10 @@ test('A change names its old and new value, and a searched change is among the f
   assert.deepEqual(changes.map(changeText), ['memory: 1 GiB → 2 GiB', 'tags: removed db', 'key: changed', 'rules: added port 3389'])
   assert.deepEqual(leadingChanges(changes, '3389', 2), [changes[3], changes[0]])
   assert.deepEqual(leadingChanges(changes, '3389', 4), changes)
+})
+
+test('A cause is omitted only if it says no more than the user', () => {
+  const causes = ['requested by anna', 'Requested by anna.', 'Drain of n1, requested by anna']
+  assert.deepEqual(causes.map(cause => causeOf({ cause, user: 'anna' })), [undefined, undefined, causes[2]])
+  assert.equal(causeOf({ cause: causes[0] }), causes[0])
 })

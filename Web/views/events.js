@@ -70,7 +70,7 @@ const isNewDay = (event, before) => !before || new Date(event.time).toDateString
 /** @type {Component<{ event: ClusterEvent, node?: string, search: string }>} */
 const EventRow = memo(({ event, node, search }) => h('tr',
   h('td.quiet', clock(event.time)),
-  h('td', h(ConditionSign, { is: severities[event.severity] }), ' ', h('bdi', event.sentence), h(EventDetails, { event, search }),
+  h('td', h(ConditionSign, { is: severities[event.severity] }), h('bdi', event.sentence), h(EventDetails, { event, search }),
     event.user && h('p.cause.on-phone', 'User: ', h('bdi', event.user))),
   h('td.less', node ?? '-'),
   h('td.less', event.user ? h('bdi', event.user) : h('span.quiet', '-'))))

@@ -21,6 +21,12 @@ export function leadingChanges(changes, search, count) {
 }
 
 /**
+ * The cause of an event, unless it only repeats the user.
+ * @param {ClusterEvent} event
+ */
+export const causeOf = ({ cause, user }) => user && cause?.replace(/^requested by |\.$/gi, '') === user ? undefined : cause
+
+/**
  * The CSV columns of an event.
  * @param {ClusterEvent} event
  * @param {string} [node] the name of its node
