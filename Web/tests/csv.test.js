@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { readFileSync, readdirSync } from 'node:fs'
 import { test } from 'node:test'
 import { csvFileName, csvText } from '../state/csv.js'
 
@@ -59,4 +60,15 @@ test('Ordinary text is unchanged', () => {
 test('A file name has the cluster, the list and the local date', () => {
   assert.equal(csvFileName('prod', 'snapshots of ../WIN 11', new Date(2027, 0, 10, 23, 59)), 'prod-snapshots-of-win-11-2027-01-10.csv')
   assert.equal(csvFileName(undefined, 'VMs', new Date(2027, 0, 10)), 'vms-2027-01-10.csv')
+})
+
+test('Every page that has a list can export it', () => {
+  const views = new URL('../views/', import.meta.url)
+  // The protection of one VM is a set of properties, not a list.
+  const exempt = ['protection.js']
+  const lacking = readdirSync(views).filter(name => {
+    const source = readFileSync(new URL(name, views), 'utf8')
+    return (source.match(/h\('table|h\(\w*Grid\b/g)?.length ?? 0) > (source.match(/exportButton\(/g)?.length ?? 0)
+  })
+  assert.deepEqual(lacking, exempt)
 })

@@ -3,6 +3,7 @@ import { CheckField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
 import { linked } from '../parts/message.js'
 import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
 import { pageOf } from '../state/address.js'
 import { call, reasonOf, route } from '../state/calls.js'
 import { order } from '../state/orders.js'
@@ -61,7 +62,10 @@ export function Apply() {
 
 /** @param {{ report: ApplyReport }} props */
 const Steps = ({ report: { steps, notices } }) => together(
-  steps.length === 0 ? h('p', 'No changes are needed.') : h('table.tall',
+  steps.length === 0 ? h('p', 'No changes are needed.') : table({
+    name: 'configuration steps', className: 'tall', rows: steps,
+    record: ({ summary, changes, source, outcome, error }) => ({ Step: summary, Changes: changes.join('\n'), Source: source, State: outcome, Error: error }),
+  },
     heads({ Step: '', Source: 'less', State: '' }),
     h('tbody', steps.map(({ summary, changes, source, outcome, error }, index) => h('tr', { key: index },
       h('td.wrap', h('bdi', summary),

@@ -1,6 +1,7 @@
 import { h, together, useState } from '../parts/element.js'
 import { CheckField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
+import { table } from '../parts/table.js'
 import { vmLabel } from '../parts/vm-name.js'
 import { go, pageOf } from '../state/address.js'
 import { route } from '../state/calls.js'
@@ -44,18 +45,23 @@ export function Drain({ name }) {
 function Forecast({ name, machines, others }) {
   const free = others.reduce((sum, node) => sum + capacityOf(node), 0)
   const stuck = machines.filter(machine => !needsRestartToDrain(machine) && reasonToStay(machine, others)).map(nameOf)
+  /** @param {VMStatus} machine */
+  const actionOf = machine => needsRestartToDrain(machine) ? 'Shut down and restart' : reasonToStay(machine, others) ?? drainLabel(machine.policy)
   return together(
     h('p', machines.length
       ? `${counted(machines.length, 'VM')} with ${mebibytes(memoryOf(machines))} will be drained from ${name}. The other nodes have ${mebibytes(free)} free. `
       : `No VMs are running on ${name}. `,
       'The node is then paused: it keeps its vote, but accepts no VMs until you resume it.'),
     stuck.length > 0 && h('p.warning', `No other node can run ${listed(stuck.map(vmLabel))}, which will stay on ${name}.`),
-    machines.length > 0 && h('table.is-small',
+    machines.length > 0 && table({
+      name: `drain plan of ${name}`, className: 'is-small', rows: machines,
+      record: machine => ({ VM: vmLabel(nameOf(machine)), 'Memory (MiB)': memoryOf([machine]), Action: actionOf(machine) }),
+    },
       heads({ VM: '', Memory: 'number', Action: '' }),
       h('tbody', machines.map(machine => h('tr', { key: nameOf(machine) },
         h('th', { scope: 'row' }, vmLabel(nameOf(machine))),
         h('td.number', mebibytes(memoryOf([machine]))),
-        h('td', needsRestartToDrain(machine) ? 'Shut down and restart' : reasonToStay(machine, others) ?? drainLabel(machine.policy)))))))
+        h('td', actionOf(machine)))))))
 }
 
 /** @param {VMStatus} machine @param {NodeStatus[]} others */

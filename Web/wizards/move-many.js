@@ -2,6 +2,7 @@ import { Bar } from '../parts/bar.js'
 import { h, together, useEffect, useState } from '../parts/element.js'
 import { heads } from '../parts/heading.js'
 import { ConditionText, Sign } from '../parts/sign.js'
+import { table } from '../parts/table.js'
 import { vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { call, route, useMigrations } from '../state/calls.js'
@@ -119,7 +120,16 @@ function Moves({ machines, since }) {
   const tasks = [...useCluster().tasks.values()].filter(task => task.kind === 'migration' && isNew(task))
   const { answer: migrations = [] } = useMigrations(tasks.filter(task => task.outcome).length)
   const records = migrations.flatMap(migration => migration.record ?? []).filter(isNew)
-  return h('table',
+  /** @param {VMStatus} machine */
+  const csvRecord = machine => {
+    const name = nameOf(machine)
+    const [record, task] = [records.find(record => record.order.vm === name), tasks.find(task => task.subject === name)]
+    return {
+      VM: vmLabel(name), 'Current node': machine.owner, State: task ? task.outcome ?? 'running' : 'waiting', Error: task?.problem,
+      'Duration (ms)': record?.totalMilliseconds, 'Downtime (ms)': record?.blackoutMilliseconds,
+    }
+  }
+  return table({ name: 'migrations', rows: machines, record: csvRecord },
     heads({ VM: '', 'Current node': '', State: '', Duration: 'number', Downtime: 'number' }),
     h('tbody', machines.map(machine => {
       const name = nameOf(machine)

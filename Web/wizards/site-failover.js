@@ -3,7 +3,9 @@ import { CheckField, ChoiceField } from '../parts/fields.js'
 import { heads } from '../parts/heading.js'
 import { WarningList } from '../parts/lists.js'
 import { linked } from '../parts/message.js'
+import { Picker } from '../parts/picker.js'
 import { ConditionText } from '../parts/sign.js'
+import { table } from '../parts/table.js'
 import { vmLabel } from '../parts/vm-name.js'
 import { pageOf } from '../state/address.js'
 import { call, reasonOf, route, useAnswer } from '../state/calls.js'
@@ -72,9 +74,9 @@ export function SiteFailover({ name, isTest }) {
         h('p', isTest ? 'Copies of the replicas start in an isolated network. Replication continues.'
           : 'This site takes over the VMs. Use a failover only if the other site has failed.'),
         h('div.fields',
-          h(ChoiceField, {
+          h(Picker, {
             label: 'VM or tag', value: scope, set: scope => { setScope(scope); setPoint('') },
-            options: [['all', 'All replicas'], ...scopeOptions(replicas)],
+            choices: [{ value: 'all', label: 'All replicas' }, ...scopeOptions(replicas).map(([value, label]) => ({ value, label }))],
           }),
           vms.names && h(ChoiceField, {
             label: 'Recovery point', value: point, set: setPoint,
@@ -100,17 +102,25 @@ const pointOption = ({ id, capturedAt, isPinned, isApplicationConsistent }) =>
   [id, `${day(capturedAt)}, ${clock(capturedAt)}${isApplicationConsistent ? ' (application-consistent)' : ''}${isPinned ? ' (pinned)' : ''}`]
 
 /** @param {{ plans: SiteFailoverPlan[] }} props */
-const Plans = ({ plans }) => h('table',
+const Plans = ({ plans }) => table({
+  name: 'failover plan', rows: plans,
+  record: ({ vm, dataLossSeconds, site, primary, node, problem }) =>
+    ({ VM: vmLabel(vm), 'Data loss (s)': dataLossSeconds, 'Primary site': site, 'State there': primary, Node: node, Problem: problem }),
+},
   heads({ VM: '', 'Data loss': '', 'Primary site': '', State: '', Node: '' }),
   h('tbody', plans.map(({ vm, dataLossSeconds, site, primary, problem, node, isApplicationConsistent, staysStopped }) => h('tr', { key: vm },
-    h('th', { scope: 'row' }, vm), h('td', h('b', dataLossSeconds === undefined ? '-' : `Up to ${ageText(dataLossSeconds)}`),
+    h('th', { scope: 'row' }, vmLabel(vm)), h('td', h('b', dataLossSeconds === undefined ? '-' : `Up to ${ageText(dataLossSeconds)}`),
       isApplicationConsistent && h('p.small.quiet', 'Application-consistent')),
     h('td', `${site}: ${primaryStates[primary]}`),
     h('td', h(ConditionText, { is: problem ? bad('Skipped') : good(staysStopped ? 'Stays stopped' : 'Ready') }), problem && h('p.small.quiet', linked(problem))),
     h('td', node ?? '-')))))
 
 /** @param {{ results: SiteFailoverResult[] }} props */
-const Results = ({ results }) => h('table',
+const Results = ({ results }) => table({
+  name: 'failover results', rows: results,
+  record: ({ vm, node, dataLossSeconds, problem, isSkipped }) =>
+    ({ VM: vmLabel(vm), Node: node, 'Age of the data (s)': dataLossSeconds, Result: problem ? isSkipped ? 'skipped' : 'failed' : 'done', Problem: problem }),
+},
   heads({ VM: '', Node: '', 'Age of the data': '', Result: '' }),
   h('tbody', results.map(({ vm, node, dataLossSeconds, problem, isSkipped, staysStopped }) => h('tr', { key: vm },
     h('th', { scope: 'row' }, h('a', { href: pageOf('machines', vm) }, vmLabel(vm))), h('td', node ?? '-'), h('td', ageText(dataLossSeconds)),
