@@ -107,6 +107,7 @@ extension ConsoleTests {
                     }
                 }
                 try await stage.open("machines/web1")
+                try await browser.click(.button, "Backup")
                 try await browser.click(.button, "Back up…")
                 try await browser.see("nightly (\(repository))")
                 try await browser.click(.button, "Back up")
@@ -197,7 +198,8 @@ extension ConsoleTests {
             try await browser.click(.link, "Create plan…")
             try await browser.write("nightly", into: "Name")
             try await browser.write(repository, into: "Repository")
-            try await browser.write("web1", into: "VMs")
+            try await browser.write("we", into: "VMs")
+            try await browser.click(.option, "web1")
             try await browser.write(expected.time, into: "Start time")
             try await browser.write("UTC", into: "Time zone")
             try await browser.write("2", into: "Hourly backups")

@@ -115,6 +115,7 @@ extension ConsoleTests {
                 try await browser.write("thin1", into: "Type")
                 try await browser.picture("revert a machine")
                 try await browser.click(.button, "Revert")
+                try await browser.click(.button, "Backup")
                 try await browser.click(.button, "Export to files…")
                 try await browser.write(folder.path, into: "Target directory")
                 try await browser.click(.button, "Export")
