@@ -16,7 +16,7 @@ import { eventsAbout, pageOf } from '../state/address.js'
 import { route, useAnswer } from '../state/calls.js'
 import { volumesOf } from '../state/disks.js'
 import { displayNameOf, nameOf, sortedMachines } from '../state/machines.js'
-import { addressesOf, matchesAction, matchesLabel, search, searchNameOf } from '../state/search.js'
+import { addressesOf, matchesAction, matchesLabel, matchesWords, search, searchNameOf, wordsOf } from '../state/search.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { useCluster, useStore } from '../state/store.js'
 import { allTags } from '../state/tags.js'
@@ -162,6 +162,9 @@ function find(text, cluster, session, images = [], networks = []) {
   ]
 }
 
+/** @type {WeakMap<VMStatus, string>} The words of all actions of a VM. With them, a search skips most VMs without building their actions. */
+const actionWords = new WeakMap()
+
 /**
  * Node and VM actions for a search such as "migrate", "drain n1" or "stop web1". An exact name in the search hides all other nodes and VMs.
  * @param {string[]} terms
@@ -174,9 +177,14 @@ function matchingActions(terms, cluster, session) {
   const hitsOf = (group, name, searchName, actions) => actions.filter(({ label }) => matchesAction(terms, searchName, label))
     .map(action => ({ ...asAction(action), group, label: `${name}: ${action.label}`, note: action.reason }))
   const nodeHits = (/** @type {NodeStatus} */ node) => hitsOf('Node actions', node.name, node.name, nodeActions(node, cluster, session).flat())
-  const vmHits = (/** @type {VMStatus} */ machine) => hitsOf('VM actions', displayNameOf(machine), searchNameOf(machine), [
-    ...machineActions([machine], session).flat(), ...settingActions(machine, session), { label: 'Events', to: eventsAbout(nameOf(machine)) },
-  ])
+  /** @param {VMStatus} machine */
+  const vmHits = machine => {
+    const words = actionWords.get(machine)
+    if (words && !matchesWords(terms, searchNameOf(machine), words)) return []
+    const actions = [...machineActions([machine], session).flat(), ...settingActions(machine, session), { label: 'Events', to: eventsAbout(nameOf(machine)) }]
+    actionWords.set(machine, actions.map(({ label }) => wordsOf(label)).join(''))
+    return hitsOf('VM actions', displayNameOf(machine), searchNameOf(machine), actions)
+  }
   const isAvailable = (/** @type {Hit} */ hit) => !hit.action.reason
   const nodes = session?.seesSomeMachines ? [] : [...cluster.nodes.values()]
   const namedNodes = nodes.filter(node => terms.includes(node.name))

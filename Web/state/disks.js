@@ -13,10 +13,10 @@ export const volumesOf = cluster => allVolumes(cluster).filter(({ disk }) => dis
 
 /**
  * The age of the data of a disk in seconds; undefined if the data is current.
- * @param {SharedDiskStatus | undefined} disk undefined if the node has not read it
+ * @param {SharedDiskStatus} disk
  * @param {Cluster} cluster
  */
-export const diskAge = (disk, cluster) => disk?.ageSeconds ?? delayOf(cluster, 'disks')
+export const diskAge = (disk, cluster) => disk.ageSeconds ?? delayOf(cluster, 'disks')
 
 /**
  * The labels of the volumes that only the cluster's problems name. A page that is opened during a storage outage has no disks.

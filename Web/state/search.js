@@ -27,8 +27,16 @@ export const searchNameOf = ({ machine: { definition: { name, displayName } } })
  * @param {string} name
  * @param {string} label
  */
-export const matchesAction = (terms, name, label) =>
-  terms.every(term => name.includes(term) || ` ${label.toLowerCase()} ${synonyms[label] ?? deviceSynonyms(label)}`.includes(` ${term}`))
+export const matchesAction = (terms, name, label) => matchesWords(terms, name, wordsOf(label))
+
+/**
+ * The words by which a search finds an action.
+ * @param {string} label
+ */
+export const wordsOf = label => ` ${label.toLowerCase()} ${synonyms[label] ?? deviceSynonyms(label)}`
+
+/** @param {string[]} terms @param {string} name @param {string} words one or more results of `wordsOf` */
+export const matchesWords = (terms, name, words) => terms.every(term => name.includes(term) || words.includes(` ${term}`))
 
 /**
  * Whether a search matches the label of an action or a page, or its synonyms.

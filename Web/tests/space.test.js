@@ -62,5 +62,5 @@ test('During a storage outage, the volumes come from the problems, and their age
   const status = { protection: { problems: [{ severity: 'critical', volumes: ['csv2', 'csv1'] }, { severity: 'warning' }] } }
   const cluster = { status, delayed: [{ source: 'disks', ageSeconds: 30 }], awaited: ['disks'] }
   assert.deepEqual([unreadVolumes(cluster), unreadVolumes({ ...cluster, awaited: [] })], [['csv1', 'csv2'], []])
-  assert.deepEqual([{ label: 'csv1' }, volume('csv3', 20, 8)].map(one => conditionText(volumeCondition(one, cluster))), ['Unreachable for 30 s', 'Unknown for 30 s'])
+  assert.deepEqual([{ label: 'csv1' }, volume('csv3', 20, 8)].map(one => conditionText(volumeCondition(one, cluster))), ['Unreachable', 'Unknown for 30 s'])
 })

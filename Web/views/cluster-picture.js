@@ -6,7 +6,7 @@ import { pageOf } from '../state/address.js'
 import { isOn, machinesByOwner, memoryOf, movesUnderWay } from '../state/machines.js'
 import { impactOf } from '../state/protection.js'
 import { hidesQuorum } from '../state/setup.js'
-import { nodeCondition } from '../words/conditions.js'
+import { conditionText, nodeCondition } from '../words/conditions.js'
 import { counted, mebibytes, outOf, percent } from '../words/numbers.js'
 import { Impact } from './protection.js'
 
@@ -24,8 +24,10 @@ function NodeColumn({ member, cluster }) {
   const { name, isPresent, isCoordinator } = member
   const node = cluster.nodes.get(name) ?? { name, address: '', isCoordinator, state: member.state }
   const is = nodeCondition(node, cluster)
-  const load = isPresent ? cluster.load.get(name) : undefined
-  const machines = (machinesByOwner(cluster).get(name) ?? []).filter(machine => isOn(machine) || !isPresent)
+  // The last figures of a member that does not respond must not appear as current.
+  const isCurrent = isPresent && node.facts !== undefined
+  const load = isCurrent ? cluster.load.get(name) : undefined
+  const machines = (machinesByOwner(cluster).get(name) ?? []).filter(machine => isOn(machine) || !isCurrent)
   const arriving = [...movesUnderWay(cluster).values()].filter(task => task.node === name)
     .flatMap(task => cluster.machines.get(task.subject) ?? []).filter(machine => machine.owner !== name)
   const isOnlyNode = cluster.status?.nodes.length === 1
@@ -33,15 +35,15 @@ function NodeColumn({ member, cluster }) {
   const used = mebibytes(memoryOf(machines))
   // The node adds one value per minute after its service starts.
   const period = load && load.history.length < 60 ? `last ${Math.max(load.history.length, 1)} min` : 'last hour'
-  const details = [is.word, isCoordinator && !isOnlyNode && 'coordinator'].filter(Boolean).join(', ')
+  const details = [conditionText(is), isCoordinator && !isOnlyNode && 'coordinator'].filter(Boolean).join(', ')
   return h('li.voter', { className: !isPresent && 'is-away' },
     h('div.seat', h(Sign, { name: is.sign, tone: is.tone, word: hidesQuorum(cluster) ? undefined : member.votes ? 'Has a vote' : 'Has no vote' })),
     h('div',
       h('h2', h('a', { href: pageOf('nodes', name) }, name)),
       h('p.small', { className: is.tone === 'good' ? 'quiet' : is.tone }, details)),
-    h(Rack, { node: name, machines, arriving, total: total ?? 0, isAbsent: !isPresent }),
+    h(Rack, { node: name, machines, arriving, total: total ?? 0, isAbsent: !isCurrent }),
     h('div.load',
-      h('p', h('b', total ? outOf(used, mebibytes(total)) : used), `${machines.length} ${isPresent ? 'running' : 'assigned'}`),
+      h('p', h('b', total ? outOf(used, mebibytes(total)) : used), `${machines.length} ${isCurrent ? 'running' : 'assigned'}`),
       load && h(Spark, { values: [...load.history, load.cpu], top: 1, label: `CPU usage of ${name} in the ${period}` }),
       load && h('p', h('b', `CPU ${percent(load.cpu)}`), period)),
     h('div.then', isPresent || member.state === 'isolated' ? h(Impact, { impact: impactOf(name, cluster), isOnlyNode }) : together(

@@ -3,11 +3,13 @@ import { changeReason } from '../actions/vm-settings.js'
 import { Page } from '../frame/page.js'
 import { h, together } from '../parts/element.js'
 import { Heading } from '../parts/heading.js'
+import { ComplaintList } from '../parts/lists.js'
 import { linked } from '../parts/message.js'
 import { Tabs } from '../parts/tabs.js'
 import { Tags } from '../parts/tags.js'
 import { pageOf } from '../state/address.js'
 import { isLoaded } from '../state/cluster.js'
+import { complaintsOf } from '../state/complaints.js'
 import { displayNameOf, isTemplate, movesUnderWay, nameOf, ordersUnderWay } from '../state/machines.js'
 import { machineRefusal, refusal } from '../state/session.js'
 import { hasOneNode } from '../state/setup.js'
@@ -77,6 +79,9 @@ export function Machine({ name, part }) {
   const tab = tabs.find(tab => tab.part === part) ?? tabs[0]
   const is = machineCondition(machine, ordersUnderWay(cluster).get(name))
   const where = machine.owner && !isTemplate(machine) ? `${is.word} on ${machine.owner}` : is.word
+  // A VM keeps running while it waits for its storage, so its state does not show the outage.
+  const outages = cluster.status?.protection?.problems.filter(({ kind, severity, machines }) =>
+    kind === 'storage' && severity === 'critical' && machines.includes(name)) ?? []
   const title = displayNameOf(machine)
   const age = is.ageSeconds === undefined ? '' : ` Its node last reported ${ageText(is.ageSeconds)} ago.`
   const note = movesUnderWay(cluster).get(name)?.step ?? machine.note
@@ -90,6 +95,7 @@ export function Machine({ name, part }) {
     note && h('p.note', { className: is.tone }, linked(note)),
     (definition.description || definition.tags) && h('p.about',
       definition.description && h('bdi', definition.description), h(Tags, { tags: definition.tags ?? [] })),
+    outages.length > 0 && h('div.attention', h(ComplaintList, { items: complaintsOf(outages) })),
     h(Tabs, {
       label: `Tabs of ${title}`,
       tabs: tabs.map(one => ({ title: one.title, to: pageOf('machines', name, ...one.part ? [one.part] : []), isCurrent: one === tab })),

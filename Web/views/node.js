@@ -51,7 +51,7 @@ export function Node({ name }) {
       h('section',
         is.word === 'Failed' ? h(Loss, { events, cluster }) : drain ? h(Draining, { name, drain, machines }) : h(Machines, { machines, cluster })),
       h('section',
-        member?.state === 'isolated' ? h(Isolation, { name }) : isAway ? h(WhatToDo, { name, awaitsPowerOff }) : h(Load, { name, load: cluster.load.get(name) }),
+        member?.state === 'isolated' ? h(Isolation, { name }) : isAway ? h(WhatToDo, { name, awaitsPowerOff }) : h(Load, { name, load: node.facts && cluster.load.get(name) }),
         node.facts && h(Memory, { facts: node.facts }),
         node.facts && h(Versions, { facts: node.facts }))),
     !isAway && h('section', h(History, { subject: name, tops: { memory: cluster.load.get(name)?.memoryBytes } })),

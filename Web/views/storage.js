@@ -105,7 +105,8 @@ function Disks({ cluster, isAdministrator }) {
       h('td.number', disk.byteCount > 0 && bytes(disk.byteCount)),
       h('td.less.quiet', disk.id),
       nodes.map(node => h('td.who', { key: node.name }, h(Access, { is: accessOf(node, disk, cluster) }))),
-      h('td.number.less', isAdministrator && isAvailable(disk) && (isEmpty(disk) || disk.volumeState === 'unused')
+      h('td.number.less', isAdministrator && diskAge(disk, cluster) === undefined && isAvailable(disk)
+        && (isEmpty(disk) || disk.volumeState === 'unused')
         && h('a.button.is-slim', { href: `${pageOf('add-volume')}?disk=${encodeURIComponent(disk.id)}` }, 'Use as volume…'))))))
 }
 

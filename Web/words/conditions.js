@@ -109,8 +109,9 @@ const wasStopped = (member, events) =>
 export function volumeCondition({ label, disk }, cluster) {
   if (disk?.volumeState === 'unused') return stopped('Not used')
   const severities = problemsOfVolume(label, cluster).map(problem => problem.severity)
-  const ageSeconds = diskAge(disk, cluster)
-  if (severities.includes('critical')) return withAge(bad(ageSeconds === undefined ? 'Critical' : 'Unreachable'), { ageSeconds })
+  // Without a disk, the delay counts only from the time when the page was opened.
+  const ageSeconds = disk && diskAge(disk, cluster)
+  if (severities.includes('critical')) return withAge(bad(disk && ageSeconds === undefined ? 'Critical' : 'Unreachable'), { ageSeconds })
   if (!disk || ageSeconds !== undefined) return withAge(unknown('Unknown'), { ageSeconds })
   if (severities.length > 0) return warning('Degraded')
   return disk.volumeState === 'draining' ? moving('Draining') : good('Online')
