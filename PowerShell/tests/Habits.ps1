@@ -78,6 +78,8 @@ Test-Case '-WhatIf shows the change, its rejection and its warnings' {
     Assert-Failure refused 'already exists' { New-ApusNetwork office -WhatIf }
     Assert-Match (Set-ApusVM web -MemoryStartupBytes 900GB -WhatIf 3>&1) 'WEB: No node can start'
     Assert-Match (New-ApusVM large -MemoryStartupBytes 900GB -WhatIf 3>&1) 'large: No node can start'
+    "Name,MemoryStartupBytes`nweb,900GB" | ConvertFrom-Csv | Set-ApusVM -WhatIf -WarningVariable warnings -WarningAction SilentlyContinue
+    Assert-Match $warnings '^WEB: No node can start[^:]*$'
     Assert-Equal (Get-ApusVM).MemoryBytes 67108864
     Assert-Match (Set-ApusVM web -MemoryStartupBytes 900GB 3>&1) 'WEB: No node can start'
     Assert-Equal (Set-ApusVM web -MemoryStartupBytes 64MB 3>&1) ''

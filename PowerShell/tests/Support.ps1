@@ -15,7 +15,8 @@ function Test-Case([string] $Title, [scriptblock] $Case) {
     Write-Host "$(Get-Date -Format HH:mm:ss) $Title"
     try { & $Case } catch {
         Write-Host "FAILED: $_`n$($_.ScriptStackTrace)"
-        exit 1
+        # A mock node that still listens would keep PowerShell from exiting.
+        [Environment]::Exit(1)
     }
 }
 

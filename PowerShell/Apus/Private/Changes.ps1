@@ -27,7 +27,7 @@ function Edit-VM([Management.Automation.PSCmdlet] $Cmdlet, [object[]] $Selectors
 
         $vmStatus = Invoke-Route 'POST /v1/machines/{name}/definition' $item.Identifier -Body $changeMachineRequest
         Show-StartWarning $changeMachineRequest
-        if ($vmStatus.planned) { Write-Warning "Some changes take effect at the next start of $($item.Name)." }
+        if ($vmStatus.planned) { Write-CmdletWarning "Some changes take effect at the next start of $($item.Name)." }
         if (Get-Argument PassThru) { $vmStatus | ConvertTo-Output VM }
     }
 }
@@ -81,7 +81,7 @@ function Show-StartOutlook($vmDefinition) {
     try { $startOutlook = Invoke-Route 'POST /v1/vm-settings/check' -Body $vmDefinition } catch [Apus.ApiException] {
         return Write-NodeWarning "Cannot check whether a node can start $shownName. $($_.Exception.Message)"
     }
-    if ($startOutlook.warning) { Write-Warning "${shownName}: $(ConvertTo-CmdletText $startOutlook.warning)" }
+    if ($startOutlook.warning) { Write-CmdletWarning "${shownName}: $(ConvertTo-CmdletText $startOutlook.warning)" }
 }
 
 # Returns a line for each field that differs, such as "MemoryStartupBytes: 1GB -> 4GB".

@@ -94,6 +94,9 @@ function Get-SettingText {
     }
 }
 
+# Write-Warning in a nested function does not reach the -WarningVariable of the cmdlet.
+function Write-CmdletWarning([string] $WarningText) { $Cmdlet.WriteWarning($WarningText) }
+
 # For -WhatIf: fails if an object of the kind has the name in -Name.
 function Assert-NewName([string] $NewKind) {
     if (-not (Select-Named (& $script:Kinds[$NewKind].List) (Get-Argument Name) -IsLiteral)) { return }
@@ -123,6 +126,6 @@ function Invoke-Idempotent([scriptblock] $Transition, [scriptblock] $FindWarning
         if ($rejection.Code -ne 'refused') { throw $rejection }
         $stateWarning = & $FindWarning
         if (-not $stateWarning) { throw $rejection }
-        Write-Warning $stateWarning
+        Write-CmdletWarning $stateWarning
     }
 }

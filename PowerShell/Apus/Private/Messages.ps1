@@ -236,5 +236,5 @@ function ConvertTo-CmdletFailure([Apus.ApiException] $Failure) {
 }
 
 function Write-NodeWarning([string[]] $Warnings) {
-    foreach ($warningText in $Warnings) { if ($warningText) { Write-Warning (ConvertTo-CmdletText $warningText) } }
+    foreach ($warningText in $Warnings) { if ($warningText) { Write-CmdletWarning (ConvertTo-CmdletText $warningText) } }
 }

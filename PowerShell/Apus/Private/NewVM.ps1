@@ -21,7 +21,7 @@ function New-VMDocument {
         $chosenImage = Find-Argument Image
         $vmDocument[('image', 'cdrom')[$chosenImage.IsIso]] = $chosenImage.Identifier
         if ($chosenImage.IsIso -and -not $diskMiB -and -not $Definition.ContainsKey('disks')) {
-            Write-Warning "$($chosenImage.Name) is an ISO image, so $Name gets a DVD drive and no disk. For a disk, add -NewVHDSizeBytes."
+            Write-CmdletWarning "$($chosenImage.Name) is an ISO image, so $Name gets a DVD drive and no disk. For a disk, add -NewVHDSizeBytes."
         }
     }
     if ($vmDocument.image -or $diskMiB) {

@@ -57,7 +57,10 @@ function Invoke-WithRow($Value) {
     foreach ($entry in $RowColumns.GetEnumerator()) {
         $rowArguments[$entry.Key] = ConvertFrom-Cell $entry.Value $Cmdlet.MyInvocation.MyCommand.Parameters[$entry.Key]
     }
-    try { & (Get-CmdletName) @rowArguments -ErrorAction Stop } catch [Management.Automation.ParameterBindingException] {
+    try {
+        & (Get-CmdletName) @rowArguments -ErrorAction Stop -WarningAction Continue 3>&1 |
+            ForEach-Object { if ($_ -is [Management.Automation.WarningRecord]) { Write-CmdletWarning $_.Message } else { $_ } }
+    } catch [Management.Automation.ParameterBindingException] {
         throw (New-Failure 'invalid' "The row of $($Value.VMName, $Value.Name -ne $null | Select-Object -First 1) is not valid. $($_.Exception.Message)")
     }
 }

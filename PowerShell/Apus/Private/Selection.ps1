@@ -127,7 +127,7 @@ function Select-Named([object[]] $Candidates, [string] $NameText, [switch] $IsLi
             if ($candidate.Name -like $NameText -and -not ($HidesTemplates -and $candidate.IsTemplate)) { $candidate }
         })
     if (-not $exact) { return $matching }
-    if ($matching | Where-Object { $_ -notin $exact }) { Write-Warning "`"$NameText`" is an existing name, so it is not used as a wildcard." }
+    if ($matching | Where-Object { $_ -notin $exact }) { Write-CmdletWarning "`"$NameText`" is an existing name, so it is not used as a wildcard." }
     $exact
 }
 

@@ -174,7 +174,7 @@ function Invoke-Request([string] $Method, [string] $Path, [string] $Json, [strin
         $clusterTask = ConvertFrom-ApiJson $reply.Text
         $taskReport = Wait-Task $clusterTask.id
         Assert-TaskDone $taskReport
-        if ($null -eq $taskReport.result) { Write-Warning 'The task has succeeded, but its result is no longer available.' }
+        if ($null -eq $taskReport.result) { Write-CmdletWarning 'The task has succeeded, but its result is no longer available.' }
         return $taskReport.result
     }
     switch ($reply.MediaType) {

@@ -56,7 +56,7 @@ function Stop-VMWithForce([Apus.VMReference] $Reference) {
         if (-not $isPaused -and $rejection.Code -ne 'timeout') { throw $rejection }
     } until ($isPaused -or $watch.Elapsed.TotalSeconds -ge $script:ShutdownSeconds)
     $null = Invoke-Route 'POST /v1/machines/{name}/stop' $Reference.Identifier -Body @{ force = $true }
-    Write-Warning "$($Reference.Name) was powered off, because its guest $(if ($isPaused) { 'was paused' } else { 'did not shut down' })."
+    Write-CmdletWarning "$($Reference.Name) was powered off, because its guest $(if ($isPaused) { 'was paused' } else { 'did not shut down' })."
 }
 
 # Returns the request for the arguments of Move-ApusVM.

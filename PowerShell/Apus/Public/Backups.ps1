@@ -61,7 +61,7 @@ function New-ApusBackupPlan {
             if ($Credential) { $setBackupPlanRequest.login = @{ user = $Credential.UserName; password = $Credential.Password } }
             $plans = @(Invoke-Route 'POST /v1/cluster/backups' -Revision none -Body $setBackupPlanRequest | ConvertTo-Output BackupPlan)
             if ($plans.Count -eq 1) {
-                Write-Warning 'Backups protect no VM until you save their key outside the cluster. Run: Export-ApusBackupKey FILE'
+                Write-CmdletWarning 'Backups protect no VM until you save their key outside the cluster. Run: Export-ApusBackupKey FILE'
             }
             $plans | Where-Object Name -eq $Name
         }

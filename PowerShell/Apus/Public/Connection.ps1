@@ -72,7 +72,7 @@ function Disconnect-ApusCluster {
             if ($script:DefaultConnection -eq $connection) { $script:DefaultConnection = $null }
             foreach ($nodeUrl in @($state.Sessions.Keys) -ne $null) {
                 $reply = Send-NodeRequest $nodeUrl DELETE '/v1/session' (Get-SessionHeader $nodeUrl)
-                if ($reply.Problem) { Write-Warning "Cannot sign out at $($reply.Problem) The session expires within twelve hours." }
+                if ($reply.Problem) { Write-CmdletWarning "Cannot sign out at $($reply.Problem) The session expires within twelve hours." }
             }
             foreach ($channel in $state.Channels.Values) { $channel.Dispose() }
             $state.Clear()

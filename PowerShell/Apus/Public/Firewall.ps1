@@ -113,7 +113,7 @@ function Get-ApusVMFirewall {
     process {
         Invoke-ForEach $PSCmdlet VM $VMName '' {
             $vmFirewallStatus = Invoke-Route 'GET /v1/machines/{name}/firewall' $item.Identifier
-            if ($vmFirewallStatus.problem) { Write-Warning "$($item.Name): $(ConvertTo-CmdletText $vmFirewallStatus.problem)" }
+            if ($vmFirewallStatus.problem) { Write-CmdletWarning "$($item.Name): $(ConvertTo-CmdletText $vmFirewallStatus.problem)" }
             foreach ($adapterFirewallStatus in $vmFirewallStatus.adapters) {
                 $adapterFirewallStatus.counters | ConvertTo-Output FirewallRule @{ VMName = $item.Name; AdapterName = $adapterFirewallStatus.adapter }
             }

@@ -55,7 +55,7 @@ function Add-ApusVMHardDiskDrive {
                 if (-not $sizeMiB) { throw (New-Failure 'invalid' "$($item.Name) has no detached disk $DiskName. For a new disk, specify -SizeBytes.") }
                 $vmDisk = @{ name = ConvertTo-Name $DiskName; isThin = -not $Fixed }
             } elseif ($sizeMiB) {
-                Write-Warning "$($item.Name) has a detached disk $DiskName, which keeps its data."
+                Write-CmdletWarning "$($item.Name) has a detached disk $DiskName, which keeps its data."
             }
             $added = Merge-Field $vmDisk @{
                 byteCount = if ($sizeMiB) { $sizeMiB * 1MB } else { $null }
