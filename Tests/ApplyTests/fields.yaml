@@ -22,7 +22,7 @@
 --- {name: vm, memory: 256M, disks: [{name: a}], minMemory: 128M, memoryPriority: high}
 --- {name: vm, memory: 64M, disks: [{name: a}], cpu: best, cpuFeatures: [rdtscp], firmware: uefi, guest: windows}
 --- {name: vm, memory: 64M, disks: [{name: a}], firmware: {kernel: /boot/k, initrd: /boot/i, commandLine: quiet}}
---- {name: vm, memory: 64M, disks: [{name: a}], vnc: true, onCrash: stop, clock: local, backupFreeze: false, resetConnections: false, sharedMemory: true, faultTolerance: false}
+--- {name: vm, memory: 64M, disks: [{name: a}], vnc: true, onCrash: stop, clock: local, backupFreeze: false, resetConnections: false, needsBackup: false, sharedMemory: true, faultTolerance: false}
 --- {name: vm, memory: 64M, disks: [{name: a}], cdrom: [media, empty], boot: [cdrom, a]}
 --- {name: vm, memory: 64M, disks: [{name: a}], cloudInit: {user: ops, passwordHash: "$6$secret$DC2dxCGwAyeDeL2Ziw7vsi2KY/yH80okmDArWKKEAg43HU6Q8.zuW.br6bYPgcjF7KjQ6jEmlOjvR.BpvkmaA.", userData: "#cloud-config\nhostname: secret\n"}}
 --- {name: vm, memory: 64M, disks: [{name: a}], cloudInit: {instanceID: iid-1, user: ops, keys: ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f test"], network: {version: 2, ethernets: {eth0: {dhcp4: true}}}}}

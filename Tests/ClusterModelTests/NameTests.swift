@@ -14,10 +14,9 @@ struct NameTests {
         "Anything else is refused, also when it is decoded",
         arguments: ["", "-a", "a-", "A", "a_b", "a.b", "a/b", "..", "a b", "ä", "a\n", "a\0", "٣", String(repeating: "x", count: 64)])
     func badNames(text: String) throws {
-        #expect(throws: InvalidName(noun: "VM name", text: text)) { try VMName(text) }
         #expect(throws: InvalidName(noun: "node name", text: text)) { try NodeName(text) }
         let encoded = try JSONEncoder().encode([text])
-        #expect(throws: DecodingError.self) { try JSONDecoder().decode([VMName].self, from: encoded) }
+        #expect(throws: DecodingError.self) { try JSONDecoder().decode([NodeName].self, from: encoded) }
     }
 
     @Test("Names sort by their text")

@@ -393,6 +393,7 @@ enum Samples {
         report, events, events[0], SetQuorumRequest(model: .diskOnly, isModelAutomatic: false, isDynamic: false, secondsUntilStop: 5),
         SetMemoryRequest(percent: 150), SetRetentionRequest(seconds: 86_400), ForceQuorumRequest(reason: "n2 burnt down"),
         SetWitnessRequest(witness: .share("/srv/witness"), force: true), corosyncFiles, note,
+        EventQuery(limit: 100), DefinitionPreview(changes: ["vcpus: 2 (was 1)"], needsRestart: true),
     ]
     private static let hostSetup = {
         var status = HostSetupStatus(certificateFingerprint: "AB:CD", volumePath: "/srv/vms")

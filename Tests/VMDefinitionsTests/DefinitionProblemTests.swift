@@ -62,7 +62,7 @@ struct DefinitionProblemTests {
             (
                 "memory: 1 GiB\ncolour: red",
                 "3: \"colour\" is not a known field. Valid fields: "
-                    + VMSettings.table.vm.map(\.key).filter { $0 != "hotAdded" }.joined(separator: ", ") + "."
+                    + VMSettings.table.vm.map(\.key).filter { !["displayName", "hotAdded"].contains($0) }.joined(separator: ", ") + "."
             ),
             (
                 "memory: 1 GiB\nfirmware: efi",
@@ -153,7 +153,7 @@ struct DefinitionProblemTests {
     func allProblems() {
         let found = problems(
             """
-            name: Web_1
+            name: Web/1
             memory: lots
             vcpus: 1000
             disks:
@@ -169,12 +169,10 @@ struct DefinitionProblemTests {
             ])
     }
 
-    @Test("Names that would not fit into a partition table are refused")
+    @Test("A VM name does not limit the names of its disks, and the name of the UEFI variables is reserved")
     func extentNames() {
-        let name = String(repeating: "n", count: 31)
-        #expect(problems("name: \(name)\nmemory: 1 GiB\ndisks: [{name: data, size: 1 GiB}]").isEmpty)
-        #expect(problems("name: \(name)\nmemory: 1 GiB\ndisks: [{name: datas, size: 1 GiB}]").count == 1)
-        #expect(problems("name: \(name)\nmemory: 1 GiB\nfirmware: uefi").count == 1)
+        let name = String(repeating: "n", count: 63)
+        #expect(problems("name: \(name)\nmemory: 1 GiB\nfirmware: uefi\ndisks: [{name: data, size: 1 GiB}]").isEmpty)
         #expect(problems("name: n\nmemory: 1 GiB\nfirmware: uefi\ndisks: [{name: uefi-variables, size: 1 GiB}]").count == 1)
     }
 

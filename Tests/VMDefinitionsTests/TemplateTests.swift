@@ -32,7 +32,7 @@ struct TemplateTests {
     @Test("The largest deployment gives each VM its own identity, address and key")
     func largest() throws {
         let first = try #require(IPNetwork("10.0.0.10/16"))
-        let names = try DeployedVM.names(from: VMName("web"), count: DeployRequest.maximumVMs)
+        let names = try DeployedVM.names(from: SpelledName("web"), count: DeployRequest.maximumVMs).map(\.name)
         var request = DeployRequest(vms: [])
         for (index, name) in names.enumerated() {
             let addresses = first.address(after: index).map { [$0] }
@@ -58,7 +58,7 @@ struct TemplateTests {
             ["a", "192.0.2.11/24", "", "listed twice"], ["b", "192.0.2.10/25", "", "a already has the address"],
             ["b", "192.0.2.11", "", "prefix length"], ["b", "192.0.2.255/24", "", "broadcast"],
             ["b", "192.0.2.1/24", "192.0.2.1", "address of the gateway"], ["b", "198.51.100.2/24", "192.0.2.1", "is not in"],
-            ["b", "", "2001:db8::1", "needs a static address"], [String(repeating: "b", count: 40), "", "", "Shorten"],
+            ["b", "", "2001:db8::1", "needs a static address"],
         ])
     func invalid(row: [String]) throws {
         func list(_ text: String) -> [IPNetwork]? { IPNetwork(text).map { [$0] } }
@@ -86,7 +86,7 @@ struct TemplateTests {
 
     @Test("Names are numbered", arguments: [["web", "web1 web2"], ["web09", "web09 web10"], ["k8s-9", "k8s-9 k8s-10"]])
     func names(row: [String]) throws {
-        let names = try DeployedVM.names(from: VMName(row[0]), count: 2).map(\.rawValue).joined(separator: " ")
+        let names = try DeployedVM.names(from: SpelledName(row[0]), count: 2).map(\.description).joined(separator: " ")
         #expect(names == row[1])
     }
 

@@ -179,23 +179,23 @@ struct LibvirtTests {
     }
 
     @Test(
-        "Names that are not allowed become such that are",
+        "A VM keeps its name, and a name that is not allowed is replaced with a finding",
         arguments: [
-            ("Web_01", "web-01"), ("Büro Server", "buro-server"), ("web", "web"), ("--a--b--", "a-b"),
-            (String(repeating: "long", count: 20), String(String(repeating: "long", count: 20).prefix(63))),
+            ("Web_01", "Web_01"), ("Büro Server", "Büro Server"), ("web", "web"), ("--a--b--", "a-b"), ("Windows 10/11", "windows-10-11"),
+            (String(repeating: "long", count: 20), String(repeating: "long", count: 20)),
         ])
     func names(old: String, new: String) throws {
         let text = "<domain><name>\(old)</name><memory>1048576</memory></domain>"
         let machine = try imported("/a.xml", MemoryFiles("/a.xml", text)).get()
-        #expect(machine.definition.name.rawValue == new)
+        #expect(machine.definition.spelledName.description == new)
         #expect(machine.leftOut.contains { $0.contains(old.prefix(40)) } == (old != new))
     }
 
-    @Test("A long name leaves room for those of its disks") func longName() throws {
+    @Test("A long name is not cut for those of its disks") func longName() throws {
         let disk = "<disk device='disk'><source file='/d.raw'/><target dev='vda'/></disk>"
         let text = Self.domain(devices: disk).replacing("<name>web<", with: "<name>\(String(repeating: "n", count: 50))<")
         let definition = try imported("/a.xml", MemoryFiles("/a.xml", text, beside: ["d.raw"])).get().definition
-        #expect(definition.name.rawValue.count + "/vda".count == DefinitionRules.maximumExtentNameLength)
+        #expect(definition.name.rawValue.count == 50)
     }
 
     @Test(

@@ -81,7 +81,7 @@ struct OVFTests {
         let files = isArchive ? MemoryFiles(path, archive) : MemoryFiles(path, Self.vmware, beside: ["web-1.vmdk"])
         let machine = try imported(path, files).get()
         let definition = machine.definition
-        #expect(definition.name.rawValue == "web-mail")
+        #expect(definition.spelledName.description == "Web & Mail")
         #expect((definition.memoryMiB, definition.vcpus, definition.firmware) == (8_192, 4, .uefi))
         #expect(definition.hasSecureBoot)
         #expect(definition.disks.map(\.name) == ["disk1", "disk2"])

@@ -60,7 +60,8 @@ struct VMwareTests {
         files.contents["/srv/web/web.vmdk"] = Data(Self.parts.utf8)
         let machine = try imported(path, files).get()
         let definition = machine.definition
-        #expect((definition.name.rawValue, definition.memoryMiB, definition.vcpus, definition.firmware) == ("web-shop", 8_192, 4, .uefi))
+        #expect(definition.spelledName.description == "Web \"shop\"")
+        #expect((definition.memoryMiB, definition.vcpus, definition.firmware) == (8_192, 4, .uefi))
         #expect(definition.id == UUID(uuidString: "42210c5e-4c8b-13ce-a70e-2f1d3c4b5a69") && definition.guest == nil)
         #expect(definition.disks.map(\.name) == ["scsi0-0", "scsi0-1"])
         #expect(definition.disks.map { $0.byteCount >> 30 } == [20, 0])

@@ -56,7 +56,7 @@ struct WrongFileTests {
         let domain = Data(LibvirtTests.domain().utf8.map { $0 == UInt8(ascii: "w") ? 0xfc : $0 })
         #expect(refusal("/a", MemoryFiles("/a", domain)) == "/a is not valid UTF-8 at line 1. Save the file as UTF-8.")
         let declared = Data("<?xml version='1.0' encoding='ISO-8859-1'?>".utf8) + domain
-        #expect(try imported("/a", MemoryFiles("/a", declared)).get().definition.name.rawValue == "ueb")
+        #expect(try imported("/a", MemoryFiles("/a", declared)).get().definition.spelledName.description == "üeb")
     }
 
     @Test("Paths that are no file") func places() {
@@ -92,7 +92,7 @@ struct WrongFileTests {
         ] {
             let data = try #require(text.replacing("\n", with: end).data(using: encoding))
             let definition = try imported("/a", MemoryFiles("/a", data)).get().definition
-            #expect((definition.name.rawValue, definition.memoryMiB) == ("buro", 2_048))
+            #expect((definition.spelledName.description, definition.memoryMiB) == ("Büro", 2_048))
         }
     }
 }

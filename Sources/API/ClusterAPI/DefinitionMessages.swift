@@ -25,3 +25,14 @@ public struct StartOutlook: Hashable, Described, OfNoOtherMachine {
 
     public init(warning: String?, notes: [String]? = nil) { (self.warning, self.notes) = (warning, notes) }
 }
+
+/// What a change of a VM definition would do.
+public struct DefinitionPreview: Hashable, Described, OfNoOtherMachine {
+    /// One line for each changed setting, with its new and its current value.
+    public var changes: [String]
+    /// Whether a part of the definition takes effect only at the next start.
+    public var needsRestart: Bool
+
+    /// Creates a preview.
+    public init(changes: [String], needsRestart: Bool) { (self.changes, self.needsRestart) = (changes, needsRestart) }
+}

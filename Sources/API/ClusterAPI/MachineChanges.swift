@@ -49,6 +49,8 @@ public struct DeletedMachineStatus: Hashable, Described {
 public struct RestoreMachineRequest: Hashable, Described {
     /// Absent for the VM's previous name. Under a different name, network adapters whose MAC address is in use get a new address.
     public var name: VMName?
+    /// The name as typed. You can also send it in name.
+    public var displayName: DisplayName?
     public init(name: VMName? = nil) { self.name = name }
 }
 
@@ -91,6 +93,8 @@ public struct MoveDisksRequest: Hashable, Described {
 
 public struct SnapshotRequest: Hashable, Described {
     public var name: SnapshotName
+    /// The name as typed. You can also send it in name.
+    public var displayName: DisplayName?
     /// One line of at most 500 characters.
     public var description: String?
     /// Whether the snapshot also stores the VM's memory.
@@ -104,6 +108,8 @@ public struct SnapshotRequest: Hashable, Described {
 /// What a machine's disks were at an earlier time.
 public struct MachineSnapshot: Hashable, Described {
     public var name: SnapshotName
+    /// The name as typed, if it differs from the identifier in name.
+    public var displayName: DisplayName?
     public var takenAt: Date
     /// The user's description; nil for none.
     public var description: String?
@@ -141,6 +147,8 @@ public struct MachineSnapshot: Hashable, Described {
 
 public struct AddImageRequest: Hashable, Described {
     public var name: ImageName
+    /// The name as typed. You can also send it in name.
+    public var displayName: DisplayName?
     /// Path of a disk image on the node that handles the request, or an http(s):// URL that the node downloads.
     public var path: String
     /// Volume label. Absent for the volume with the most free space.
@@ -155,17 +163,26 @@ public struct AddImageRequest: Hashable, Described {
 /// A line of `apus image list`.
 public struct ImageStatus: Hashable, Described {
     public var name: ImageName
+    /// The name as typed, if it differs from the identifier in name.
+    public var displayName: DisplayName?
     /// Label of the volume that stores the image.
     public var volume: String
     /// Size of the disk in the image.
     public var byteCount: UInt64
-    /// SHA-256 of the disk contents, in hexadecimal. Absent while the image is incomplete.
+    /// SHA-256 of the disk contents, in hexadecimal. For a sparse image from a file that was not raw, it covers only the data and its
+    /// positions. Absent while the image is incomplete.
     public var digest: String?
     public var addedAt: Date
     /// VMs that have the image in a CD-ROM drive.
     public var usedBy: [VMName]
     /// Progress, while the image is incomplete.
     public var note: String?
+    /// Space that the image occupies on its volume. Absent during a download.
+    public var allocatedByteCount: UInt64?
+    /// True if only the data of the image is stored. Such an image cannot be in a CD-ROM drive. Otherwise absent.
+    public var isSparse: Bool?
+    /// True for the image of a CD or DVD. Absent for other images, and for those that version 0.5.0 or earlier has added.
+    public var isISO: Bool?
     public init(
         name: ImageName, volume: String, byteCount: UInt64, digest: String?, addedAt: Date, usedBy: [VMName], note: String? = nil
     ) {

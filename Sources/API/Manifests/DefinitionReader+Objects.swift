@@ -40,7 +40,9 @@ extension DefinitionReader {
             name = fields(of: root, path: "", allowed: common).flatMap { requiredName($0) }
         } else {
             additionalFields = ["kind", "state", "policy", "image", "volume", "from"]
-            definition = self.definition(root, newID: id(VMName(unchecked: top["name"]?.scalar?.string ?? "")))
+            // The reader reports an invalid name.
+            let text = top["name"]?.scalar?.string ?? ""
+            definition = self.definition(root, newID: id((try? VMName(text)) ?? VMName(unchecked: text)))
             name = definition?.name
         }
         guard let name else { return nil }

@@ -31,7 +31,7 @@ extension Caller {
     /// A machine that is out of sight is as one that is not there.
     func requireSight(of endpoint: EndpointDescription, _ parameters: Parameters) throws(APIError) {
         guard let sight, let subject = endpoint.machineParameter else { return }
-        let text = parameters.get(subject) ?? ""
+        let text = parameters.value(of: subject, in: endpoint)
         let isSeen =
             subject == "name" ? sight.sees(VMName(unchecked: text)) : sight.machines.values.contains { $0 == UUID(uuidString: text) }
         if !isSeen { throw APIError(.notFound, "There is no VM \(text). See: apus vm list") }

@@ -20,8 +20,6 @@ public enum DefinitionRules {
     public static let diskMiB: ClosedRange<UInt64> = 1...67_108_864
     /// `VIRTIO_BLK_ID_BYTES` (virtio 1.1 section 5.2.6): the guest sees the name as the disk's serial number.
     public static let maximumDiskNameLength = 20
-    /// UEFI 2.9 section 5.3.3: 36 UTF-16 code units name a partition; extents are called `MACHINE/DISK`.
-    public static let maximumExtentNameLength = 36
     /// `IFNAMSIZ - 1` (linux/if.h).
     public static let maximumBridgeNameLength = 15
     /// `COMMAND_LINE_SIZE - 1` of Linux on x86.
@@ -198,15 +196,6 @@ public enum DefinitionRules {
             if disk.name == firmwareVariablesName {
                 found.add(field + ".name", "\"\(disk.name)\" is reserved for the UEFI variables. Choose another name.")
             }
-            let extentName = definition.name.rawValue + "/" + disk.name
-            if extentName.utf8.count > maximumExtentNameLength, disk.name.utf8.count <= maximumDiskNameLength {
-                found.add(
-                    field + ".name",
-                    """
-                    \(quoted(extentName)) has \(extentName.utf8.count) characters. The extent name (VM/DISK) is stored in a \
-                    partition table, which allows at most \(maximumExtentNameLength). Shorten the VM name or the disk name.
-                    """)
-            }
             found.add(field + ".iops", DeviceLimit.iops.problem(disk.iopsLimit))
             found.add(field + ".bandwidth", DeviceLimit.bandwidth.problem(disk.bytesPerSecondLimit))
             if disk.byteCount == 0 {
@@ -216,15 +205,6 @@ public enum DefinitionRules {
             } else if disk.byteCount % (1 << 20) != 0 || !diskMiB.contains(disk.byteCount >> 20) {
                 found.add(field + ".size", "\(disk.byteCount) bytes is not a valid size. Use whole MiB from 1 MiB to 64 TiB.")
             }
-        }
-        let variablesName = definition.name.rawValue + "/" + firmwareVariablesName
-        if definition.firmware == .uefi, variablesName.utf8.count > maximumExtentNameLength {
-            found.add(
-                "name",
-                """
-                is too long for a UEFI VM. The UEFI variables are stored in an extent named \(quoted(variablesName)), and extent \
-                names can have at most \(maximumExtentNameLength) characters.
-                """)
         }
     }
 

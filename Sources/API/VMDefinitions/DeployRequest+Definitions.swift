@@ -59,6 +59,7 @@ extension DeployRequest {
 
     private func definition(of vm: DeployedVM, from base: VMDefinition, id: UUID) throws(DefinitionErrors) -> VMDefinition {
         var definition = base.copy(named: vm.name, id: id)
+        definition.displayName = vm.displayName
         var seed = definition.cloudInit ?? CloudInit()
         // The template's password belongs to the template's account.
         if let user, user != seed.user { (seed.user, seed.passwordHash) = (user, nil) }

@@ -30,7 +30,6 @@ public struct VirtioSwitch: Hashable, Sendable {
 
     /// A small, empty virtio disk that makes Windows install its storage driver.
     ///
-    /// The name is short because `VM/DISK` must fit into ``DefinitionRules/maximumExtentNameLength``.
     public static let driverDisk = VMDisk(name: "vio", byteCount: 1 << 20)
 
     /// Whether the VM has a virtio-blk disk. Windows uses another driver for virtio-scsi.

@@ -49,6 +49,8 @@ public struct ImportedMachine: Hashable, Sendable, Encodable {
 /// What the operator says in place of the source, or because the source does not say it.
 public struct ImportChoices: Hashable, Sendable {
     public var name: VMName?
+    /// The spelling of ``name``.
+    public var displayName: DisplayName?
     public var memoryMiB: Int?
     public var vcpus: Int?
     public var firmware: Firmware?
@@ -76,7 +78,7 @@ public struct ImportChoices: Hashable, Sendable {
 
     /// Takes the settings of a request, whether the CLI or the node converts the VM.
     public init(_ request: ImportRequest) {
-        (name, memoryMiB, vcpus) = (request.name, request.memoryMiB, request.vcpus)
+        (name, displayName, memoryMiB, vcpus) = (request.name, request.displayName, request.memoryMiB, request.vcpus)
         (firmware, secureBoot, tpm) = (request.firmware.map { $0 == .uefi ? .uefi : .bios }, request.secureBoot, request.tpm)
         (diskBus, isThin, adapterModel) = (request.diskBus, request.isThin == true, request.adapterModel)
         (bridges, otherBridge, isEncrypted) = (request.bridges ?? [:], request.defaultBridge, request.isEncrypted == true)

@@ -150,14 +150,16 @@ struct MachineDraft {
             notes.add(.changed, "The source has \(wantedVCPUs) vCPUs. The VM gets \(allowedVCPUs), because the valid range is 1 to 240.")
         }
         let disks = allowedDisks(&notes)
-        let name = try allowedName(choices, firmware, disks, &notes)
+        let name = try allowedName(choices, &notes)
         let images = try images(of: disks, choices, in: files, &notes)
         let id = id ?? newID
         var definition = VMDefinition(
-            name: name, id: id, memoryMiB: memory, vcpus: allowedVCPUs, cpuModel: cpuModel, machineType: machineType, firmware: firmware,
+            name: name.name, id: id, memoryMiB: memory, vcpus: allowedVCPUs, cpuModel: cpuModel, machineType: machineType,
+            firmware: firmware,
             disks: disks.map { VMDisk(name: $0.name, byteCount: Self.wholeMebibytes(images.larger[$0.name] ?? $0.byteCount)) },
             interfaces: try interfaces(of: id, choices, &notes), vnc: vnc, onCrash: onCrash, guest: guest, clock: clock,
             description: description, tags: tags)
+        definition.displayName = name.displayName
         for index in definition.disks.indices where choices.isThin { definition.disks[index].isThin = true }
         definition.isEncrypted = choices.isEncrypted ? true : nil
         definition.cloudInit = allowedCloudInit(definition, &notes)
@@ -194,21 +196,13 @@ struct MachineDraft {
 
     // MARK: Parts
 
-    private func allowedName(
-        _ choices: ImportChoices, _ firmware: Firmware, _ disks: [Disk], _ notes: inout [ImportFinding]
-    ) throws(ImportProblem) -> VMName {
-        if let name = choices.name { return name }
-        // What is written behind it in the names of its extents.
-        let variables = firmware == .uefi ? DefinitionRules.firmwareVariablesName.utf8.count : 0
-        let behind = disks.map(\.name.utf8.count).reduce(variables, max) + 1
-        let longest = behind > 1 ? DefinitionRules.maximumExtentNameLength - behind : 63
-        guard let label = AllowedNames.label(name, maximumLength: longest), let allowed = try? VMName(label) else {
+    private func allowedName(_ choices: ImportChoices, _ notes: inout [ImportFinding]) throws(ImportProblem) -> SpelledName<VMName> {
+        if let name = choices.name { return SpelledName(name, as: choices.displayName) }
+        if let allowed = try? SpelledName<VMName>(name) { return allowed }
+        guard let label = AllowedNames.label(name, maximumLength: 63), let allowed = try? SpelledName<VMName>(label) else {
             throw ImportProblem(path, "has the VM name \(quoted(name)), which contains no valid characters. Specify a name: --name web")
         }
-        if label != name {
-            notes.add(
-                .changed, "\(quoted(name)) is renamed to \(label), because VM names allow only lowercase letters, digits and hyphens.")
-        }
+        notes.add(.changed, "\(quoted(name)) is renamed to \(label). For a VM name, \(DisplayName.rule).")
         return allowed
     }
 

@@ -112,6 +112,12 @@ public struct DiskImage: Sendable {
         }
     }
 
+    /// Whether the file is a CD or DVD image: its first volume descriptor is one of ISO 9660 or UDF.
+    public func isOpticalDisc() async throws -> Bool {
+        guard kind == .raw, byteCount >= 36_864 else { return false }
+        return ["CD001", "BEA01"].contains(String(decoding: try await file.read(at: 32_768, count: 4_096)[1...5], as: UTF8.self))
+    }
+
     private static func problem(_ remedy: ImageRemedy, _ kind: ImageKind, _ refusal: ImageTool.Refusal) -> ImageProblem {
         let cure =
             if refusal.words.contains("needs to be replayed") {

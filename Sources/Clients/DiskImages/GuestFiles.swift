@@ -27,6 +27,8 @@ public struct GuestFiles: Sendable {
         public let description: String
         /// Whether the helper VM rejected one request, for example for a missing file.
         public let isRejection: Bool
+        /// The last output of the helper VM's QEMU and kernel, if the helper VM has failed. The guest's disks can influence it.
+        public fileprivate(set) var lastOutput: String?
 
         /// Removes control characters, because the guest chooses the names in the message.
         init(_ text: String, isRejection: Bool = false) {
@@ -51,10 +53,15 @@ public struct GuestFiles: Sendable {
         let shell = GuestShell(stream: try await ByteStream.adopt(ends[0]))
         let directory = directory ?? scratch
         let session: @Sendable () async throws -> Value = {
+            try await shell.keepOutput()
             do { try await shell.run("run", within: .seconds(900)) } catch let failure as Failure {
-                throw Failure("Cannot start the helper VM: \(failure)")
+                throw await Self.explaining(failure, as: "Cannot start the helper VM", in: shell)
             }
-            return try await body(GuestFileReader(shell: shell, directory: directory))
+            do { return try await body(GuestFileReader(shell: shell, directory: directory)) } catch let failure as Failure
+                where !failure.isRejection
+            {
+                throw await Self.explaining(failure, as: "The helper VM has failed", in: shell)
+            }
         }
         do {
             let value = try await race(session) {
@@ -71,6 +78,15 @@ public struct GuestFiles: Sendable {
             await shell.stream.close()
             throw error
         }
+    }
+
+    /// Adds the last output of the helper VM and a remedy to its failure.
+    private static func explaining(_ failure: Failure, as subject: String, in shell: GuestShell) async -> Failure {
+        var result = Failure(
+            "\(subject): \(failure) Check the free memory and the load of the node, and try again. The log of apusd has the last output "
+                + "of the helper VM.")
+        do { result.lastOutput = try await shell.lastOutput() } catch { result.lastOutput = "(not available: \(error))" }
+        return result
     }
 
     private func process(in directory: String) -> ChildProcess {

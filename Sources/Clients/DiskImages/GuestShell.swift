@@ -26,9 +26,26 @@ struct GuestShell: Sendable {
         if output.last == UInt8(ascii: "\n") { output.removeLast() }
         let lines = String(decoding: output, as: UTF8.self).split(separator: "\n")
         if let reason = lines.lazy.compactMap({ $0.firstMatch(of: /^(?:\*stdin\*:\d+: )?libguestfs: error: (.*)/)?.1 }).first {
-            throw GuestFiles.Failure(String(reason) + ".", isRejection: true)
+            let hasCrashed = reason.contains("appliance closed the connection") || reason.contains("call launch before")
+            throw GuestFiles.Failure(reason.hasSuffix(".") ? String(reason) : reason + ".", isRejection: !hasCrashed)
         }
         return output
+    }
+
+    /// Keeps the end of what the helper VM prints, which guestfish would discard. Call it before the helper VM starts.
+    func keepOutput() async throws {
+        let script = #"cd "$TMPDIR" && { tail -c 3000 output 2>/dev/null; printf %s "$1"; } >output.new && mv output.new output"#
+        try await run("event", Array("output".utf8), Array("appliance".utf8), Array(script.utf8))
+    }
+
+    /// The text that ``keepOutput()`` has kept. guestfish reads it, because root must not follow a link in that user's directory.
+    func lastOutput() async throws -> String {
+        let marker = UUID().uuidString
+        let line = #"-! tail -c 3000 "$TMPDIR/output" 2>/dev/null"# + "\necho \(marker)\n"
+        let output = try await withTimeout(.seconds(5), else: GuestFiles.Failure("guestfish does not respond.")) {
+            try await response(to: line, until: Array((marker + "\n").utf8))
+        }
+        return output.isEmpty ? "(none)" : String(decoding: output, as: UTF8.self)
     }
 
     /// Runs a command that prints a list.
@@ -59,6 +76,6 @@ struct GuestShell: Sendable {
             if output.suffix(end.count).elementsEqual(end) { return Array(output.dropLast(end.count)) }
         }
         try Task.checkCancellation()
-        throw GuestFiles.Failure("The helper VM failed: " + String(decoding: output.prefix(2_000), as: UTF8.self))
+        throw GuestFiles.Failure("guestfish has exited: " + String(decoding: output.suffix(800), as: UTF8.self))
     }
 }

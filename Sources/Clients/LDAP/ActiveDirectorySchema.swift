@@ -8,9 +8,10 @@ struct ActiveDirectorySchema: DirectorySchema {
     let configuration: String
     let search: Searcher
 
-    let accountAttributes = ["objectGUID", "sAMAccountName", "userAccountControl", "accountExpires", "pwdLastSet"]
+    let accountAttributes = ["objectGUID", "sAMAccountName", "userAccountControl", "accountExpires", "pwdLastSet", Self.computedFlags]
     let groupAttributes = ["objectSid", "groupType"]
 
+    private static let computedFlags = "msDS-User-Account-Control-Computed"
     /// ACCOUNTDISABLE in userAccountControl.
     private static let disabledFlag: Int64 = 2
     /// SECURITY_ENABLED in groupType.
@@ -65,6 +66,18 @@ struct ActiveDirectorySchema: DirectorySchema {
             expiresAt: expiry == 0 || expiry == .max ? nil : WallTime(milliseconds: expiry / 10_000 - Self.epochMilliseconds), groups: [])
         account.passwordVersion = entry.number("pwdLastSet")
         return account
+    }
+
+    /// Why a domain controller would reject the correct password of an account.
+    static func signInWarnings(about entry: LDAPEntry, memberships: Set<String>) -> [String] {
+        let flags = entry.number(computedFlags) ?? 0
+        // A SID in a domain has five subauthorities. The last one is the relative ID, in little endian: 525 for Protected Users.
+        let isProtected = memberships.contains { $0.hasPrefix("0105") && $0.hasSuffix("0d020000") }
+        return [
+            (isProtected, "The account is in the group Protected Users, whose members cannot sign in with LDAP. Use another account."),
+            (flags & 0x10 != 0, "The account is locked out. Unlock it in the directory."),
+            (flags & 0x80_0000 != 0, "The password has expired or must be changed. Change it in the directory."),
+        ].filter(\.0).map(\.1)
     }
 
     func keys(ofGroup entry: LDAPEntry) -> Set<String> {

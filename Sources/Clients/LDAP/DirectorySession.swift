@@ -26,7 +26,7 @@ public struct DirectorySession: Sendable {
         guard let server = DirectoryServer(url) else { throw .cannotConnect("the URL is not valid") }
         guard let password = settings.bindPassword else { throw .noBindPassword }
         let connection = try await LDAPConnection(to: server, caCertificates: settings.caCertificates)
-        guard try await connection.bind(as: settings.bindDN, password: password) else { throw .bindRejected(settings.bindDN) }
+        guard try await connection.bind(as: settings.bindDN, password: password) == nil else { throw .bindRejected(settings.bindDN) }
         let search: Searcher = { request throws(LDAPError) in try await connection.search(request) }
         switch settings.schema {
         case .activeDirectory: schema = try await ActiveDirectorySchema.discover(search: search)
@@ -71,7 +71,9 @@ public struct DirectorySession: Sendable {
     }
 
     /// Checks a password by binding as the account. Do not search with the session afterward.
-    public func verify(_ password: Secret, of account: DirectoryAccount) async throws(LDAPError) -> Bool {
+    ///
+    /// - Returns: The server's reason for rejecting the password; nil if it is correct.
+    public func rejection(of password: Secret, for account: DirectoryAccount) async throws(LDAPError) -> String? {
         try await connection.bind(as: account.dn, password: password)
     }
 
@@ -94,6 +96,9 @@ public struct DirectorySession: Sendable {
         var account = try schema.account(from: entry)
         let memberships = try await schema.memberships(of: entry)
         account.groups = groups.filter { !$0.keys.isDisjoint(with: memberships) }.map(\.name)
+        if settings.schema == .activeDirectory {
+            account.signInWarnings = ActiveDirectorySchema.signInWarnings(about: entry, memberships: memberships)
+        }
         return account
     }
 

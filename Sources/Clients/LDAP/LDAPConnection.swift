@@ -28,9 +28,9 @@ final class LDAPConnection: Sendable {
     /// Authenticates with a simple bind.
     ///
     /// - Returns: Whether the server accepted the password.
-    func bind(as dn: String, password: Secret) async throws(LDAPError) -> Bool {
+    func bind(as dn: String, password: Secret) async throws(LDAPError) -> String? {
         // Without a name or a password the bind is anonymous, and succeeds (RFC 4513, section 5.1). Some servers stop at a NUL.
-        guard !dn.isEmpty, !password.exposed.isEmpty, !password.exposed.utf8.contains(0) else { return false }
+        guard !dn.isEmpty, !password.exposed.isEmpty, !password.exposed.utf8.contains(0) else { return "the password is empty or invalid" }
         return try await perform { handle throws(LDAPError) in try handle.bind(as: dn, password: password) }
     }
 

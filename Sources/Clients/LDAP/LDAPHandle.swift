@@ -80,14 +80,15 @@ struct LDAPHandle: ~Copyable {
         guard code == 0 else { throw .tls(message(code)) }
     }
 
-    func bind(as dn: String, password: Secret) throws(LDAPError) -> Bool {
+    /// - Returns: Why the server has rejected the credentials; nil if it has accepted them.
+    func bind(as dn: String, password: Secret) throws(LDAPError) -> String? {
         let code = password.exposed.withCString { text in
             var credentials = berval(bv_len: ber_len_t(password.exposed.utf8.count), bv_val: UnsafeMutablePointer(mutating: text))
             return ldap.ldap_sasl_bind_s(session, dn, nil, &credentials, nil, nil, nil)
         }
-        if Self.bindRejections.contains(code) || code == Self.invalidDNSyntax { return false }
+        if Self.bindRejections.contains(code) || code == Self.invalidDNSyntax { return message(code) }
         try check(code)
-        return true
+        return nil
     }
 
     func search(_ search: LDAPSearch, limit: Int32) throws(LDAPError) -> [LDAPEntry] {

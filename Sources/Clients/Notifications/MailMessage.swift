@@ -34,6 +34,7 @@ struct MailMessage: Sendable {
         let event = notification.event
         var lines = [event.sentence]
         if let cause = event.cause { lines.append("Cause: \(cause)") }
+        lines += (event.changes ?? []).map { "Change: \($0)" }
         lines += ["", "Cluster   \(notification.cluster)"]
         if let node = notification.nodeName { lines.append("Node      \(node)") }
         lines += ["Severity  \(event.severity.rawValue)", "Time      \(time(event))"]

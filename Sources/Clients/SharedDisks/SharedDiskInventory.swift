@@ -17,7 +17,13 @@ public struct SharedDiskInventory: Sendable {
     /// Some did not answer in time: worth another look.
     public internal(set) var hasSlowDisks = false
 
-    public var statuses: [SharedDiskStatus] { items.map(\.status) }
+    public var statuses: [SharedDiskStatus] {
+        items.map { item in
+            var status = item.status
+            status.ageSeconds = item.slowSince.map { Int((ContinuousClock.now - $0).components.seconds) }
+            return status
+        }
+    }
 
     public func disk(_ id: DiskID) -> SharedDisk? { items.first { $0.disk.id == id }?.disk }
 

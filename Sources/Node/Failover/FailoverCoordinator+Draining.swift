@@ -116,7 +116,8 @@ extension FailoverCoordinator {
                     continue
                 }
                 let order = MigrationOrder(
-                    vm: name, from: node.name, destination: destination, kind: kind, maxBlackoutMilliseconds: downtime)
+                    vm: name, from: node.name, destination: destination, kind: kind, maxBlackoutMilliseconds: downtime,
+                    reason: "Drain of \(node.name).")
                 do throws(APIError) {
                     try await nodes.startMigration(order, on: node.name)
                     departures[name, default: Departure()].attempts.recordStart()

@@ -24,7 +24,9 @@ extension FailoverCoordinator {
             failback(of: machine, in: state, well: well, hour: hour).map { (machine, $0) }
         }
         let first = due.sorted { ($0.0.rank, $0.0.name) < ($1.0.rank, $1.0.name) }.prefix(Self.atOnce)
-        for (machine, destination) in first { await send(machine, to: destination, state) }
+        for (machine, destination) in first {
+            await send(machine, to: destination, state, because: "Failback to the preferred owner \(destination).")
+        }
     }
 
     /// Machines that left a node when it was drained, and were ordered back when it was resumed.
@@ -33,7 +35,7 @@ extension FailoverCoordinator {
         let returning = state.machines.values.filter { $0.isReturning == true && $0.desired == .running }.sorted { $0.name < $1.name }
         for machine in returning {
             guard let home = machine.drainedFrom.flatMap({ state.nodes[$0] }), home.takesMachines,
-                let problem = await send(machine, to: home.name, state)
+                let problem = await send(machine, to: home.name, state, because: "Failback after the drain of \(home.name).")
             else { continue }
             await noteCondition("\(machine.name) cannot fail back to \(home.name) yet.", of: home.id, because: problem, in: state)
         }
@@ -41,11 +43,12 @@ extension FailoverCoordinator {
 
     /// - Returns: Why it cannot go; nil when it is under way.
     @discardableResult
-    private func send(_ machine: ClusterMachine, to destination: NodeName, _ state: ClusterState) async -> String? {
+    private func send(_ machine: ClusterMachine, to destination: NodeName, _ state: ClusterState, because reason: String) async -> String? {
         guard let owner = state.nodes[machine.owner]?.name else { return nil }
         do throws(APIError) {
             guard try await !nodes.migratingMachines(on: owner).contains(machine.name) else { return nil }
-            try await nodes.startMigration(MigrationOrder(vm: machine.name, from: owner, destination: destination, kind: .live), on: owner)
+            let request = MigrationOrder(vm: machine.name, from: owner, destination: destination, kind: .live, reason: reason)
+            try await nodes.startMigration(request, on: owner)
             logger.notice("failing back a VM", metadata: ["vm": "\(machine.name)", "node": "\(destination)"])
             return nil
         } catch {

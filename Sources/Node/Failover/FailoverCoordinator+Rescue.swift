@@ -70,7 +70,9 @@ extension FailoverCoordinator {
                 continue
             }
             do throws(APIError) {
-                try await nodes.startMigration(MigrationOrder(vm: machine, from: name, destination: destination, kind: kind), on: name)
+                let cause = MigrationOrder.reason(from: reason(destination))
+                try await nodes.startMigration(
+                    MigrationOrder(vm: machine, from: name, destination: destination, kind: kind, reason: cause), on: name)
                 let sentence = "\(machine) is being migrated off \(name) with its memory state."
                 let epoch = state.machines[machine]?.epoch ?? 0
                 await noteCondition(sentence, of: node, because: reason(destination), scope: "epoch \(epoch)", in: state)

@@ -17,6 +17,8 @@ package final class Peers: Sendable {
         var clients: [NodeName: (address: String, client: NodeClient)] = [:]
     }
     private let directory: Mutex<Directory>
+    /// The first and the latest query of each series that a node has not answered.
+    private let silences = Mutex<[NodeName: ClosedRange<ContinuousClock.Instant>]>([:])
     private let node: NodeName
     private let connect: Connect
 
@@ -100,9 +102,28 @@ package final class Peers: Sendable {
     package func askAll<Reply: Sendable>(
         waiting patience: Duration = patience, _ question: @escaping @Sendable (NodeClient) async throws(APIError) -> Reply
     ) async -> [NodeName: Result<Reply, APIError>] {
-        await directory.withLock { $0.clients }.mapAtOnce { peer in
+        let start = ContinuousClock.now
+        let replies = await directory.withLock { $0.clients }.mapAtOnce { peer in
             await Result { () async throws(APIError) in try await question(peer.client.waiting(patience)) }
         }
+        guard !Task.isCancelled else { return replies }
+        silences.withLock { silences in
+            for (name, reply) in replies {
+                guard case .failure(let error) = reply, [.timeout, .unreachable].contains(error.code) else {
+                    silences[name] = nil
+                    continue
+                }
+                // The node may have worked during a long pause between two queries.
+                let known = silences[name].flatMap { start - $0.upperBound < .seconds(60) ? $0 : nil }
+                silences[name] = min(known?.lowerBound ?? start, start)...ContinuousClock.now
+            }
+        }
+        return replies
+    }
+
+    /// For how many seconds, at least, a node has not answered ``askAll(waiting:_:)``; nil if it has answered the latest query.
+    package func silentSeconds(of node: NodeName) -> Int? {
+        silences.withLock { $0[node] }.map { Int(($0.upperBound - $0.lowerBound).components.seconds) }
     }
 
     /// Asks several nodes at the same time.

@@ -2,6 +2,9 @@
 package actor RefreshingCache<Value: Sendable> {
     /// nil while it is not known.
     package private(set) var known: Value?
+    /// The age of ``known``.
+    package var age: Duration? { knownSince.map { .now - $0 } }
+    private var knownSince: ContinuousClock.Instant?
     private var askedAt: ContinuousClock.Instant?
     private var asking: Task<Void, Never>?
 
@@ -16,6 +19,7 @@ package actor RefreshingCache<Value: Sendable> {
         askedAt = .now
         asking = Task {
             known = await look(known)
+            knownSince = known == nil ? nil : .now
             asking = nil
         }
     }

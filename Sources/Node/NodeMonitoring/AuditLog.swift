@@ -87,15 +87,13 @@ final class AuditLog: Sendable {
                 try Data(contentsOf: URL(filePath: $0))
             }
         }
-        let words = (query.text ?? "").lowercased().split(separator: " ")
+        let matches = query.predicate
         var report = AuditReport(records: [], warnings: [])
         for file in files where report.records.count < query.limit {
             for line in [UInt8](file).split(separator: Self.newline).reversed() where report.records.count < query.limit {
                 do {
                     let record = try APICoding.decoder.decode(AuditRecord.self, from: Data(line))
-                    let fields = [record.user, record.address, node.rawValue, record.request, record.action, record.object, record.result]
-                    let text = fields.compactMap(\.self).joined(separator: " ").lowercased()
-                    if words.allSatisfy({ text.contains($0) }) { report.records.append(record) }
+                    if matches(record) { report.records.append(record) }
                 } catch { report.warnings = ["The audit log of \(node) has damaged lines, which are not shown. See \(path) on that node."] }
             }
         }

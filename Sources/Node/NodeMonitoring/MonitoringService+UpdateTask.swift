@@ -19,7 +19,7 @@ extension MonitoringService {
         job.update { ($0.startedAt, $0.requestedBy) = (startedAt, user) }
         job.onCancel { () async throws(APIError) in
             do {
-                try await registry.settle(.endUpdate(problem: ClusterUpdate.cancellation(by: requester)), requestedBy: nil) {
+                try await registry.settle(.endUpdate(problem: ClusterUpdate.cancellation(by: requester)), requestedBy: requester) {
                     $0.update?.isUnderWay != true
                 }
             } catch { throw translate(error, while: "Canceling the update") }

@@ -82,7 +82,8 @@ package struct MonitoringService: NodeComponent {
             await disksSeen.renew(after: .seconds(60)) { [storage] _ in try? await storage.inventory() }
             metrics.cluster = .init(
                 report: report, machines: state?.machines.mapValues(\.desired) ?? [:], backups: state?.lastBackups ?? [:],
-                disks: await disksSeen.known?.map { state?.annotated($0) ?? $0 }, rehearsals: state?.rehearsals?.records ?? [])
+                disks: await disksSeen.known?.map { state?.annotatedWithUsage($0) ?? $0 }, rehearsals: state?.rehearsals?.records ?? [])
+            metrics.cluster?.diskAge = await disksSeen.age ?? .zero
         }
         return metrics.page
     }

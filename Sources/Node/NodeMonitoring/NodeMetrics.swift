@@ -42,6 +42,8 @@ struct NodeMetrics {
         /// nil while they cannot be read.
         var disks: [SharedDiskStatus]?
         var rehearsals: [RehearsalRecord] = []
+        /// The time since ``disks`` were read.
+        var diskAge = Duration.zero
     }
 
     var page: MetricsPage {
@@ -306,6 +308,15 @@ extension NodeMetrics.Cluster {
         text.add(
             .gauge, "apus_disk_free_bytes", "Unallocated space on a volume.",
             disks.compactMap { disk in disk.freeByteCount.map { (labels(disk), Double($0)) } })
+        text.add(
+            .gauge, "apus_disk_allocated_bytes", "Space on a volume that VMs and images occupy.",
+            disks.compactMap { disk in disk.allocatedByteCount.map { (labels(disk), Double($0)) } })
+        text.add(
+            .gauge, "apus_disk_provisioned_bytes", "Space on a volume that would be allocated if all thin disks were full.",
+            disks.compactMap { disk in disk.provisionedByteCount.map { (labels(disk), Double($0)) } })
+        text.add(
+            .gauge, "apus_disk_status_age_seconds", "Age of the other metrics of a shared disk. It keeps rising while the disk hangs.",
+            disks.map { (labels($0), Double(Int(diskAge.components.seconds) + ($0.ageSeconds ?? 0))) })
         text.add(
             .gauge, "apus_disk_extents", "Allocated extents of a volume.",
             disks.filter { $0.extentLimit != nil }.map { (labels($0), Double($0.extents.count)) })

@@ -31,7 +31,6 @@ extension NodeService {
         add(MembershipService.routes) { $0.membership }
         add(SetupService.routes) { $0.setup }
         add(PlacementService.routes) { $0.placement }
-        add(ProtectionMonitor.routes) { $0.protection }
         add(ConnectionResetService.routes) { $0.connections }
         add(PairingService.routes) { $0.sites }
         add(UserService.routes) { $0.users }

@@ -137,6 +137,7 @@ public struct NodeService: Service {
             hypervisor: host.hypervisor)
         packages = HostPackages(configuration)
         support = SupportService(environment: environment)
+        await membership.useCapacityForecast { [monitoring] in try await monitoring.capacity() }
     }
 
     /// The VMs and disks of this node, for validation.

@@ -106,8 +106,12 @@ extension UserService {
         if let other = users[name], other.directoryID == nil { return denied(ClusterUser.nameConflict(name)) }
         let sources = groups.filter { $0.role == rights.role }.map(\.name).joined(separator: " and ")
         let limit = rights.tags.map { " for VMs with the tag \($0.map(\.rawValue).joined(separator: " or "))" } ?? ""
-        return DirectoryUserReport(
-            dn: account?.dn, groups: groups, rights: rights,
-            explanation: "\(name) gets the role \(rights.role.rawValue)\(limit), as a member of \(sources).")
+        let (result, warnings) = (
+            "\(name) gets the role \(rights.role.rawValue)\(limit), as a member of \(sources).", account?.signInWarnings ?? []
+        )
+        var report = DirectoryUserReport(
+            dn: account?.dn, groups: groups, rights: rights, explanation: ([result] + warnings).joined(separator: " "))
+        report.warnings = warnings.isEmpty ? nil : warnings
+        return report
     }
 }

@@ -51,12 +51,18 @@ extension UserService {
         _ login: DirectoryLogin, password: Secret, with settings: DirectorySettings
     ) async throws(APIError) -> (DirectoryAccount, DirectoryRights)? {
         do {
-            return try await directoryMonitor.client.withSession(settings) { session throws(LDAPError) in
-                guard let account = try await session.account(for: login),
-                    case .success(let rights) = settings.rights(of: account, at: WallTime(Date())),
-                    try await session.verify(password, of: account)
-                else { return nil }
-                return (account, rights)
+            return try await directoryMonitor.client.withSession(settings) { [logger] session throws(LDAPError) in
+                func deny(_ reason: String) -> (DirectoryAccount, DirectoryRights)? {
+                    logger.notice("the directory denied a user", metadata: ["user": "\(login.name)", "reason": "\(reason)"])
+                    return nil
+                }
+                guard let account = try await session.account(for: login) else { return deny(DirectoryDenial.missing.explanation) }
+                switch settings.rights(of: account, at: WallTime(Date())) {
+                case .failure(let denial): return deny(denial.explanation)
+                case .success(let rights):
+                    guard let rejection = try await session.rejection(of: password, for: account) else { return (account, rights) }
+                    return deny(([rejection] + account.signInWarnings).joined(separator: ". "))
+                }
             }
         } catch {
             // The caller is not authenticated, so only the log gets the details.

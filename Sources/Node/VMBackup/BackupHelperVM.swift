@@ -3,6 +3,7 @@ import ClusterModel
 import DiskImages
 import Executors
 import Foundation
+import Logging
 import NodeContext
 import NodeHost
 import NodeStorage
@@ -52,6 +53,9 @@ struct BackupHelperVM: NodeComponent {
         try await toItsEnd { () async throws in
             try await calls.run(within: .seconds(3_600)) { try Self.remove(scratch) }
             try claim.remove()
+        }
+        if case .failure(let failure as GuestFiles.Failure) = outcome, let output = failure.lastOutput {
+            logger.warning("the helper VM has failed", metadata: ["error": "\(failure)", "output": "\(output)"])
         }
         try outcome.get()
     }

@@ -43,7 +43,8 @@ extension BackupService {
         let former = await protectionSettings(of: found, in: state)
         guard request.start == true else {
             let created = try await machines.create(
-                name, from: found, volume: request.volume, isLazy: false, isEncrypted: request.isEncrypted == true)
+                name, spelled: request.displayName, from: found, volume: request.volume, isLazy: false,
+                isEncrypted: request.isEncrypted == true)
             return try await toItsEnd { () async throws(APIError) in try await protect(created, from: found, former) }
         }
         if Job.current?.refuseCancellation(because: "The VM is starting. To discard it, power it off and delete it.") == false {
@@ -51,7 +52,8 @@ extension BackupService {
         }
         return try await toItsEnd { () async throws(APIError) in
             let created = try await machines.create(
-                name, from: found, volume: request.volume, isLazy: true, isEncrypted: request.isEncrypted == true)
+                name, spelled: request.displayName, from: found, volume: request.volume, isLazy: true,
+                isEncrypted: request.isEncrypted == true)
             _ = try await protect(created, from: found, former)
             return try await machines.startMachine(name)
         }

@@ -391,7 +391,10 @@ package actor SourceRunner {
     private func commitOwnership(_ epoch: UInt64) async {
         await tools.pausePoint.wait(at: "committing")
         let successor = OwnershipRecord(vmID: local.machine.definition.id, owner: order.destination, epoch: epoch)
-        switch await tools.ownership.commitSwitchover(of: local.machine, to: successor) {
+        let write = await Requester.$reason.withValue(order.reason) {
+            await tools.ownership.commitSwitchover(of: local.machine, to: successor)
+        }
+        switch write {
         case .written: tell(.ownershipWritten)
         case .notWritten(let reason): tell(.ownershipNotWritten(reason))
         case .unknown(let reason):

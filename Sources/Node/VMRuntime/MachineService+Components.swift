@@ -46,10 +46,12 @@ extension MachineService {
     ///   - isEncrypted: Whether to encrypt the VM even if its original was not encrypted.
     ///   - target: The VM for whose ``DiskExchange`` the new VM only holds the disks.
     package func create(
-        _ name: VMName, from backup: FoundBackup, volume: String?, isLazy: Bool, isEncrypted: Bool = false,
+        _ name: VMName, spelled spelling: DisplayName? = nil, from backup: FoundBackup, volume: String?, isLazy: Bool,
+        isEncrypted: Bool = false,
         stagingFor target: VirtualMachine? = nil
     ) async throws(APIError) -> VMStatus {
-        try await maker.create(name, from: backup, volume: volume, isLazy: isLazy, isEncrypted: isEncrypted, stagingFor: target)
+        try await maker.create(
+            SpelledName(name, as: spelling), from: backup, volume: volume, isLazy: isLazy, isEncrypted: isEncrypted, stagingFor: target)
     }
 
     /// The VM for an operation between sites. The log may have assigned it to this node a moment ago.

@@ -31,6 +31,7 @@ extension MachineService {
         Route(Endpoints.startOutlook) { try await $0.startOutlook(for: $1.body) },
         Route(Endpoints.deleteMachine) { try await $0.deleteMachine($1.name()) },
         Route(Endpoints.changeMachine) { try await $0.changeMachine($1.name(), $1.body) },
+        .onOwner(Endpoints.previewChange, needsQuorumTo: "change a VM") { try await $0.previewChange(of: $1, named: $2.name(), $2.body) },
         Route(Endpoints.restoreMachine) { try await $0.restoreMachine($1.uuid("id"), $1.body) },
         Route(Endpoints.purgeMachine) { try await $0.deleteMachine($1.name(), purges: true) },
         Route(Endpoints.startMachine) { try await $0.startMachine($1.name()) },

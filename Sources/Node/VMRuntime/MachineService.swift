@@ -211,6 +211,12 @@ extension MachineService: MachineOperations {
         return try await machine(request.definition.name)
     }
 
+    func previewChange(of vm: any ManagedVM, named name: VMName, _ request: ChangeMachineRequest) async throws -> DefinitionPreview {
+        var request = request
+        if let policy = request.policy { request.policy = try await validated(policy, of: name) }
+        return try await Reconfiguration.preview(vm, request)
+    }
+
     // MARK: Moving
 
     /// Predicts a migration on the node that owns the VM.
@@ -221,6 +227,7 @@ extension MachineService: MachineOperations {
     }
 
     public func startMigration(_ order: MigrationOrder) async throws(APIError) -> MigrationStatus {
+        if let problem = order.reasonProblem { throw error(.invalid, problem) }
         try await requireQuorum(to: "migrate a VM")
         if let owner = try await remoteOwner(of: order.vm) { return try await owner.startMigration(order) }
         return try await controller(of: order.vm).migrate(order)
@@ -281,16 +288,9 @@ extension MachineService: MachineOperations {
                 "VM \(conflict.other) uses the MAC address \(conflict.address) of the deleted VM \(name). "
                     + "Restore \(name) under another name, which gives it a new MAC address: \(advice)")
         }
-        if name != definition.name {
-            // The name is part of each extent's name, whose length is limited.
-            var renamed = definition
-            renamed.name = name
-            do throws(DefinitionErrors) { try DefinitionRules.check(renamed) } catch let problems {
-                throw self.error(.invalid, "The deleted VM cannot be restored as \(name): \(problems)")
-            }
-        }
         let command = ClusterCommand.restoreMachine(
-            id: id, name: name, owner: own, macAddresses: replacementMACAddresses(for: definition, among: others))
+            id: id, name: name, owner: own, macAddresses: replacementMACAddresses(for: definition, among: others),
+            displayName: request.displayName)
         do {
             try await Job.completing(Endpoints.restoreMachine.description, subject: name) {
                 try await registry.settle([command] + state.addressChecks(of: name), if: [], requestedBy: requester) {

@@ -80,7 +80,8 @@ struct ConnectionOptions: ParsableArguments {
 
     /// A disk image as the node understands it: a path, or the name of one that the cluster keeps.
     func image(_ text: String) throws -> String {
-        let isName = (try? ImageName(text)) != nil && (node != nil || !FileManager.default.fileExists(atPath: text))
+        let hasExtension = ImageCommand.Add.endings.contains(where: text.lowercased().hasSuffix)
+        let isName = !hasExtension && (try? ImageName(text)) != nil && (node != nil || !FileManager.default.fileExists(atPath: text))
         return isName ? text : try pathOnNode(text)
     }
 

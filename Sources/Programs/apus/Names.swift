@@ -11,6 +11,12 @@ extension OperatorName {
     }
 }
 
+extension SpelledName {
+    static func parse(_ text: String) throws -> Self {
+        do { return try Self(text) } catch { throw ValidationError(error.description) }
+    }
+}
+
 /// Completes names by asking the node service; offers nothing where none answers.
 enum Completions {
     static let machines = names { try await $0.machines().map(\.machine.name.rawValue) }

@@ -24,6 +24,6 @@ extension RemoteCommand {
         let status = try await CreateMachine.showingProgress(of: request.definition.name, asking: client) {
             try await client.createMachine(request)
         }
-        try show(status) { "\(status.machine.name) was created. \(status.nextStep)" }
+        try show(status) { "\(status.machine.definition.spelledName) was created. \(status.nextStep)" }
     }
 }

@@ -32,10 +32,7 @@ extension OperatorName {
     public init(_ text: String) throws(InvalidName) { self.init(unchecked: try Self.checked(text)) }
 
     fileprivate static func checked(_ text: String) throws(InvalidName) -> String {
-        let allowed = text.utf8.allSatisfy { $0.isSmallLetterOrDigit || $0 == UInt8(ascii: "-") }
-        guard allowed, (1...63).contains(text.utf8.count), text.first != "-", text.last != "-" else {
-            throw InvalidName(noun: Self.noun, text: text)
-        }
+        guard text.isDNSLabel else { throw InvalidName(noun: Self.noun, text: text) }
         return text
     }
 
@@ -54,6 +51,15 @@ extension OperatorName {
     public static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 }
 
+extension String {
+    /// Whether the text is a DNS label in lowercase.
+    var isDNSLabel: Bool {
+        let hyphen = UInt8(ascii: "-")
+        return (1...63).contains(utf8.count) && utf8.first != hyphen && utf8.last != hyphen
+            && utf8.allSatisfy { $0.isSmallLetterOrDigit || $0 == hyphen }
+    }
+}
+
 /// The name of a host that is, or may become, a member of the cluster.
 public struct NodeName: OperatorName {
     public let rawValue: String
@@ -62,21 +68,21 @@ public struct NodeName: OperatorName {
 }
 
 /// The name of a virtual machine, unique in the cluster.
-public struct VMName: OperatorName {
+public struct VMName: DerivedName {
     public let rawValue: String
     public init(unchecked rawValue: String) { self.rawValue = rawValue }
     public static var noun: String { "VM name" }
 }
 
 /// The name of a machine's snapshot.
-public struct SnapshotName: OperatorName {
+public struct SnapshotName: DerivedName {
     public let rawValue: String
     public init(unchecked rawValue: String) { self.rawValue = rawValue }
     public static var noun: String { "snapshot name" }
 }
 
 /// The name of an image that the cluster keeps.
-public struct ImageName: OperatorName {
+public struct ImageName: DerivedName {
     public let rawValue: String
     public init(unchecked rawValue: String) { self.rawValue = rawValue }
     public static var noun: String { "image name" }

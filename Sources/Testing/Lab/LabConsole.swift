@@ -41,11 +41,14 @@ extension Lab {
     public var consolePassword: Secret { Secret(record.credentials.secret) }
 
     /// Makes ``consoleUser`` an administrator. Before a cluster is formed: its first node brings its users along.
-    public func makeConsoleUser() async throws(LabError) {
-        guard let first = nodes.first else { return }
-        do throws(APIError) {
-            try await first.client.call(
-                Endpoints.setUser, Self.consoleUser, body: UserRequest(role: .administrator, password: consolePassword))
-        } catch { throw .refused("Cannot create the web console user on \(first.name): \(error.message)") }
+    ///
+    /// - Parameter onAllNodes: For nodes that stay standalone, each of which has its own users.
+    public func makeConsoleUser(onAllNodes: Bool = false) async throws(LabError) {
+        for node in nodes.prefix(onAllNodes ? .max : 1) {
+            do throws(APIError) {
+                try await node.client.call(
+                    Endpoints.setUser, Self.consoleUser, body: UserRequest(role: .administrator, password: consolePassword))
+            } catch { throw .refused("Cannot create the web console user on \(node.name): \(error.message)") }
+        }
     }
 }

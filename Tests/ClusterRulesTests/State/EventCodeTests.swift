@@ -64,7 +64,7 @@ struct EventCodeTests {
         events += try FirewallStateTests.events()
         events += try RetentionTests.events()
         events += try PassthroughRulesTests.events()
-        events += try StandbyLogTests.events()
+        events += try StandbyLogTests.events() + OutageTests.events()
         // A cluster is created at level 1.
         #expect(
             Set(EventCode.allCases.map(\.rawValue)).subtracting(PowerTests.codes.map(\.rawValue))

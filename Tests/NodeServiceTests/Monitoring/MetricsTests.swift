@@ -60,6 +60,8 @@ struct MetricsTests {
                     id: DiskID("raw"), lun: 2, vendor: "", product: "", serial: "", byteCount: 512, blockByteCount: 512, content: .empty,
                     freeByteCount: nil, extents: []),
             ])
+        metrics.cluster?.disks?[0].allocatedByteCount = 9 << 30
+        metrics.cluster?.disks?[0].provisionedByteCount = 20 << 30
         var rehearsal = RehearsalRecord(schedule: .init(name: RehearsalName(unchecked: "weekly")), changedAt: WallTime(milliseconds: 0))
         rehearsal.result = RehearsalResult(id: UUID(), vms: [RehearsedVM(name: web, recoverySeconds: 41)], copySeconds: 9)
         rehearsal.completedAt = WallTime(milliseconds: 90_000)

@@ -13,6 +13,30 @@ public struct ClusterChanges: Hashable, Described {
     public var events: [ClusterEvent]?
     /// Objects that no longer exist.
     public var gone: Gone?
+    /// The sources whose data is out of date. The list replaces the previous one. Absent if it is unchanged.
+    public var delayed: [Delay]?
+
+    /// A part of the cluster state that the node reads on its own schedule.
+    public enum Source: String, Hashable, CaseIterable, Described {
+        case cluster, nodes, machines, disks, tasks, load, events
+
+        /// The name in the API description.
+        public static var schemaName: String? { "ChangeSource" }
+    }
+
+    /// A source that does not respond in time, or whose last query has failed.
+    public struct Delay: Hashable, Described {
+        /// The source.
+        public var source: Source
+        /// Age of its data in seconds. If it has sent no data yet, the time since the first query.
+        public var ageSeconds: Int
+
+        /// The name in the API description.
+        public static var schemaName: String? { "SourceDelay" }
+
+        /// Describes a delay.
+        public init(source: Source, ageSeconds: Int) { (self.source, self.ageSeconds) = (source, ageSeconds) }
+    }
 
     /// What is not there any more.
     public struct Gone: Hashable, Sendable, Codable {
@@ -28,8 +52,9 @@ public struct ClusterChanges: Hashable, Described {
 
     public init(
         cluster: ClusterStatusReport? = nil, nodes: [NodeStatus]? = nil, machines: [VMStatus]? = nil, disks: [SharedDiskStatus]? = nil,
-        tasks: [ClusterTask]? = nil, load: [NodeLoad]? = nil, events: [ClusterEvent]? = nil, gone: Gone? = nil
+        tasks: [ClusterTask]? = nil, load: [NodeLoad]? = nil, events: [ClusterEvent]? = nil, gone: Gone? = nil, delayed: [Delay]? = nil
     ) {
+        self.delayed = delayed
         self.cluster = cluster
         self.nodes = nodes
         self.machines = machines

@@ -174,6 +174,8 @@ public struct RestoreBackupRequest: Hashable, Described {
     public var id: String?
     /// Name for the restored VM. Absent for its original name.
     public var name: VMName?
+    /// The name as typed. You can also send it in name.
+    public var displayName: DisplayName?
     /// Volume label. Absent for the volume with the most free space.
     public var volume: String?
     /// If true, start the VM immediately, with thin disks that are filled while it runs. Otherwise, the disks are copied first and the VM

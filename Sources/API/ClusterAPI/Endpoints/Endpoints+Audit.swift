@@ -24,6 +24,7 @@ extension Endpoints {
         planMigration.description, planMigrations.description, planSiteMove.description, planSiteFailover.description, whatIf.description,
         protectionImpact.description, previewBackupPlan.description, selectBackup.description, auditLog.description,
         addToUpload.description, startOutlook.description, hashGuestPassword.description, traceFirewall.description,
+        searchEvents.description, previewChange.description,
     ]
 }
 

@@ -292,6 +292,10 @@ public enum Endpoints {
     public static let earlierEvents = Endpoint<NoContent, [ClusterEvent]>(
         .get, "/v1/cluster/events/before/{event}", "List up to 500 events before an event ID that this node has retained, oldest first",
         for: .operators, allowsTagLimitedUsers: true, deadline: .seconds(5))
+    /// `apus events` with a filter.
+    public static let searchEvents = Endpoint<EventQuery, [ClusterEvent]>(
+        .post, "/v1/cluster/events/search", "Search all events that this node has retained, newest first", for: .operators, role: .reader,
+        allowsTagLimitedUsers: true, deadline: .seconds(45), isRepeatable: true, maxRequestBytes: 4 << 10)
     /// Responds when a majority has stored the note.
     public static let noteEvent = Endpoint<NoteEventRequest, NoContent>(
         .post, "/v1/cluster/events", "Add a note to the event log", for: .operators, deadline: .seconds(15), maxRequestBytes: 16 << 10)

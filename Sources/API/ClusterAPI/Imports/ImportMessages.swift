@@ -73,6 +73,8 @@ public struct ImportRequest: Hashable, Described {
     /// Copy the disks while the source VM runs, and wait for a cutover. Requires an ssh:// source.
     public var isWarm: Bool?
     public var name: VMName?
+    /// The name as typed. You can also send it in name.
+    public var displayName: DisplayName?
     public var memoryMiB: Int?
     public var vcpus: Int?
     public var firmware: ImportFirmware?

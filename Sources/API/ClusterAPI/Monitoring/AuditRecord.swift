@@ -34,11 +34,32 @@ public struct AuditQuery: Hashable, Described {
 
     /// Words that a record must contain. The comparison ignores case.
     public var text: String?
+    /// Earliest time.
+    public var since: Date?
+    /// Latest time.
+    public var until: Date?
+    /// Name of the VM, volume or other object that the request acts on. Not case-sensitive.
+    public var object: String?
+    /// User who sent the request. Not case-sensitive.
+    public var user: String?
     /// Maximum number of records, from 1 to 5000.
     public var limit: Int
 
     /// Creates a query.
     public init(text: String? = nil, limit: Int) { (self.text, self.limit) = (text, limit) }
+
+    /// Returns the test for a record. It ignores ``limit``.
+    public var predicate: @Sendable (AuditRecord) -> Bool {
+        let filter = LogFilter(since: since, until: until, object: object, user: user, text: text)
+        return { record in
+            filter.matches(time: record.time, user: record.user) {
+                // The records of version 0.4.0 have their object only in the path.
+                (record.object ?? record.request).split { " ,/()".contains($0) }.map(String.init)
+            } text: {
+                [record.user, record.address, record.node?.rawValue, record.request, record.action, record.object, record.result]
+            }
+        }
+    }
 }
 
 /// The result of an ``AuditQuery``.

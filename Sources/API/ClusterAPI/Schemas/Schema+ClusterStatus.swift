@@ -18,6 +18,8 @@ extension SetMemoryRequest: Described {
 extension NoteEventRequest: Described {
     public static var notes: [String: Note] { ["sentence": "One line of text, at most \(maximumByteCount) bytes."] }
 }
+extension SettingChange: Described {}
+extension EventQuery: Described {}
 extension ClusterEvent.Kind: Described {}
 extension ClusterEvent.Severity: Described {}
 extension ClusterEvent: Described {

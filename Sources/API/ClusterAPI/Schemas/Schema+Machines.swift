@@ -13,9 +13,10 @@ extension Schema {
 }
 
 extension NodeName: Described { public static var schema: Schema { .operatorName } }
-extension VMName: Described { public static var schema: Schema { .operatorName } }
-extension ImageName: Described { public static var schema: Schema { .operatorName } }
-extension SnapshotName: Described { public static var schema: Schema { .operatorName } }
+// A request can contain these names as typed.
+extension VMName: Described { public static var schema: Schema { .text() } }
+extension ImageName: Described { public static var schema: Schema { .text() } }
+extension SnapshotName: Described { public static var schema: Schema { .text() } }
 extension MachineTag: Described { public static var schema: Schema { .operatorName } }
 
 extension Firmware: Described {
@@ -44,6 +45,8 @@ extension VMDevice: Described {}
 extension VMDevice.Kind: Described { public static var schemaName: String? { "DeviceKind" } }
 extension GuestRequests: Described {}
 extension QEMUStatus: Described {}
+extension SpaceUsage: Described {}
+extension VMSpaceUsage: Described {}
 extension GuestRequests.ShutdownReason: Described { public static var schemaName: String? { "ShutdownReason" } }
 extension VMRunState: Described {}
 extension VMStatus: Described { public static var notes: [String: Note] { ["processID": .init(.integer(minimum: 1))] } }

@@ -115,6 +115,8 @@ public struct DirectoryUserReport: Hashable, Described {
     public var tags: [MachineTag]?
     /// The result and its reason.
     public var explanation: String
+    /// Why the directory would reject the correct password. The explanation also contains these sentences. Absent for none.
+    public var warnings: [String]?
 
     /// Creates a report.
     public init(dn: String?, groups: [SignOnProvider.Group] = [], rights: DirectoryRights? = nil, explanation: String) {

@@ -42,6 +42,17 @@ extension ClusterChanges: Guarded {
     public func visible(to role: UserRole) -> ClusterChanges {
         var seen = self
         seen.machines = machines?.visible(to: role)
+        seen.events = events?.visible(to: role)
+        return seen
+    }
+}
+
+extension ClusterEvent: Guarded {
+    /// Only administrators can read the settings of users, sign-in, receivers and fence devices, so only they see their changes.
+    public func visible(to role: UserRole) -> ClusterEvent {
+        guard role < .administrator, [.userChanged, .notificationsChanged, .fencingChanged].contains(kind) else { return self }
+        var seen = self
+        seen.hideChanges { _ in true }
         return seen
     }
 }

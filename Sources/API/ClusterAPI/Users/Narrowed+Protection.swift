@@ -11,9 +11,15 @@ extension ProtectionReport: Narrowed {
         let own = problems.compactMap { problem -> ProtectionProblem? in
             let names = problem.machines.filter { sight.sees($0) }
             guard !names.isEmpty else { return problem.kind == .quorum && problem.severity == .critical ? problem : nil }
-            let condition = problem.severity == .unknown ? "is unknown" : "does not work"
+            let (vms, condition) = (VMSelection(names: names), problem.severity == .unknown ? "is unknown" : "does not work")
+            let message =
+                switch problem.kind {
+                case .vm: "\(vms) \(names.count == 1 ? "has a fault" : "have faults")."
+                case .storage: "The storage of \(vms) \(condition)."
+                default: "The \(problem.kind.rawValue) protection of \(vms) \(condition)."
+                }
             return ProtectionProblem(
-                problem.kind, problem.severity, "The \(problem.kind.rawValue) protection of \(VMSelection(names: names)) \(condition).",
+                problem.kind, problem.severity, message,
                 remedy: "Contact a cluster administrator.", machines: names)
         }
         return ProtectionReport(problems: own, machines: visible)

@@ -107,6 +107,7 @@ extension ClusterEvent: Narrowed {
         guard sight.sees(event: self), sight.mayRead(sentence) else { return nil }
         var seen = self
         seen.cause = sight.text(cause)
+        seen.hideChanges { !sight.mayRead(($0.old ?? "") + " " + ($0.new ?? "")) }
         return seen
     }
 }
@@ -153,6 +154,7 @@ extension SharedDiskStatus: Narrowed {
         (seen.reclaimableByteCount, seen.reservedByteCount) = (nil, nil)
         seen.deletedExtents = nil
         seen.backend = nil
+        seen.machines?.removeAll { !sight.sees($0.name) }
         seen.extents.removeAll { !sight.extents.contains($0.extent) }
         return seen
     }
@@ -181,7 +183,7 @@ extension ClusterChanges: Narrowed {
         ClusterChanges(
             cluster: cluster?.narrowed(to: sight), nodes: nodes?.narrowed(to: sight), machines: machines?.narrowed(to: sight),
             disks: disks?.narrowed(to: sight), tasks: tasks?.narrowed(to: sight), load: load?.narrowed(to: sight),
-            events: events?.narrowed(to: sight), gone: gone)
+            events: events?.narrowed(to: sight), gone: gone, delayed: delayed)
     }
 }
 

@@ -7,6 +7,9 @@ public enum Requester {
     /// A user, or the holder of an administrator's certificate; ``nobody`` for what the cluster does by itself. nil: root on a node.
     @TaskLocal public static var name: String?
 
+    /// Why the ownership of a VM changes. Unlike ``name``, it is not forwarded to other nodes.
+    @TaskLocal public static var reason: String?
+
     /// The losses of protection that the request accepts.
     @TaskLocal public static var consent = LossConsent()
 

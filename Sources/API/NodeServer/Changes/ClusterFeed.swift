@@ -3,7 +3,9 @@ import ClusterModel
 import Executors
 import Foundation
 
-/// Tells browsers what changes in the cluster. It looks once for all of them, and not at all while nobody follows.
+/// Streams the changes of the cluster to browsers. It polls each source on its own, so that a slow one delays no other.
+///
+/// All clients share the queries, and there are none without a client.
 actor ClusterFeed {
     typealias Stream = AsyncThrowingStream<ClusterChanges, any Error>
 
@@ -17,13 +19,17 @@ actor ClusterFeed {
     }
     private let node: RouteTable
     private var followers: [UUID: Follower] = [:]
-    private var looking: Task<Void, Never>?
+    private var polling: Task<Void, Never>?
+    private var readings = SourceReadings(at: .now)
+    private let updates = Broadcast()
+    private var hasUpdates = false
     private var picture: ClusterPicture?
-    private var disksSeenAt = ContinuousClock.now - ageOfDisks
 
     private static let interval = Duration.seconds(1)
-    /// Asking for disks makes commands at each of them.
-    private static let ageOfDisks = Duration.seconds(10)
+    /// A query of the disks sends commands to each of them.
+    private static let diskInterval = Duration.seconds(10)
+    /// How long a query waits for a node that does not respond.
+    private static let peerTimeout = Duration.seconds(2)
     /// Lines for a browser that does not read. It could not do without one of them, so it has to begin anew when there are more.
     private static let mostWaiting = 256
 
@@ -35,47 +41,78 @@ actor ClusterFeed {
         let id = UUID()
         continuation.onTermination = { [weak self] _ in Task { await self?.forget(id) } }
         followers[id] = Follower(continuation: continuation, sight: sight)
-        if looking == nil { looking = Task { await lookWhileFollowed() } }
+        if polling == nil {
+            (readings, picture) = (SourceReadings(at: .now), nil)
+            polling = Task { await run() }
+        }
         return stream
     }
 
-    private func forget(_ id: UUID) { followers[id] = nil }
+    private func forget(_ id: UUID) {
+        followers[id] = nil
+        if followers.isEmpty { stop() }
+    }
 
-    private func lookWhileFollowed() async {
-        var cost = Duration.zero
-        // A large cluster on a busy host must not be asked all the time.
-        await poll(within: nil, every: max(Self.interval, cost * 4)) {
-            guard !followers.isEmpty else {
-                (picture, looking) = (nil, nil)
-                return true
+    private func stop() {
+        polling?.cancel()
+        polling = nil
+    }
+
+    private func run() async {
+        await withDiscardingTaskGroup { group in
+            for source in ClusterChanges.Source.allCases { group.addTask { await self.poll(source) } }
+            // The pause combines the replies of one round into one line. The timeout updates the ages.
+            while await pause(for: .milliseconds(50)) {
+                await updates.wait(within: Self.interval) { hasUpdates }
+                hasUpdates = false
+                if !Task.isCancelled { publish() }
             }
-            cost = await ContinuousClock().measure { await look() }
-            return false
         }
     }
 
-    private func look() async {
-        let needsDisks = ContinuousClock.now - disksSeenAt >= Self.ageOfDisks
-        do throws(APIError) {
-            let now = try await ClusterPicture.take(of: node, after: picture, withDisks: needsDisks)
-            if needsDisks { disksSeenAt = .now }
-            let changes = picture.flatMap { now.changes(since: $0) }
-            picture = now
-            for (id, follower) in followers {
-                if let sight = follower.sight {
-                    tell(now, within: sight, id)
-                } else if !follower.hasPicture {
-                    tell(now.whole, id)
-                    followers[id]?.hasPicture = true
-                } else if let changes {
-                    tell(changes, id)
-                }
+    private func poll(_ source: ClusterChanges.Source) async {
+        while !Task.isCancelled {
+            let (start, last) = (ContinuousClock.now, readings.lastEventID)
+            readings.begin(source, at: start)
+            let result = await Result { [node] () async throws(APIError) in
+                try await SourceReadings.query(source, on: node, eventsAfter: last)
             }
-        } catch {
-            // Whoever follows asks another node, or this one again.
-            for follower in followers.values { follower.continuation.finish(throwing: error) }
-            followers = [:]
-            picture = nil
+            guard !Task.isCancelled else { return }
+            switch result {
+            case .success(let update): readings.end(source, with: update, at: .now)
+            case .failure(let error) where source == .cluster: return fail(error)
+            case .failure: readings.end(source, with: nil, at: .now)
+            }
+            hasUpdates = true
+            updates.signal()
+            // A large cluster on a busy host is polled less often. Waiting for a node costs nothing.
+            let elapsed = ContinuousClock.now - start
+            let cost = elapsed < Self.peerTimeout ? elapsed : elapsed - Self.peerTimeout
+            let delay = source == .disks ? Self.diskInterval : min(max(Self.interval, cost * 4), SourceReadings.timeout)
+            await pause(about: delay, tolerance: .milliseconds(250))
+        }
+    }
+
+    /// Ends all streams. Their clients connect to another node, or to this one again.
+    private func fail(_ error: APIError) {
+        for follower in followers.values { follower.continuation.finish(throwing: error) }
+        followers = [:]
+        stop()
+    }
+
+    private func publish() {
+        guard let now = readings.picture(at: .now) else { return }
+        let changes = picture.flatMap { now.changes(since: $0) }
+        picture = now
+        for (id, follower) in followers {
+            if let sight = follower.sight {
+                tell(now, within: sight, id)
+            } else if !follower.hasPicture {
+                tell(now.whole, id)
+                followers[id]?.hasPicture = true
+            } else if let changes {
+                tell(changes, id)
+            }
         }
     }
 

@@ -1,9 +1,8 @@
 import ClusterAPI
 import ClusterModel
-import Executors
 import Foundation
 
-/// The cluster as a node answered at one moment.
+/// The latest data of each source.
 struct ClusterPicture: Sendable {
     var cluster: ClusterStatusReport
     var nodes: [NodeName: NodeStatus]
@@ -13,6 +12,7 @@ struct ClusterPicture: Sendable {
     var load: [NodeName: NodeLoad]
     /// Those that are kept, the oldest first.
     var events: [ClusterEvent]
+    var delayed: [ClusterChanges.Delay] = []
 
     /// For somebody who knows nothing yet.
     var whole: ClusterChanges {
@@ -20,7 +20,7 @@ struct ClusterPicture: Sendable {
             cluster: cluster, nodes: nodes.values.sorted { $0.name < $1.name },
             machines: machines.values.sorted { $0.machine.name < $1.machine.name },
             disks: disks.values.sorted { $0.id < $1.id }, tasks: tasks.values.sorted { $0.startedAt > $1.startedAt },
-            load: load.values.sorted { $0.node < $1.node }, events: events)
+            load: load.values.sorted { $0.node < $1.node }, events: events, delayed: Self.some(delayed))
     }
 
     /// What is different from before; nil when nothing is.
@@ -32,7 +32,8 @@ struct ClusterPicture: Sendable {
             cluster: cluster == old.cluster ? nil : cluster, nodes: Self.different(old.nodes, nodes),
             machines: Self.different(old.machines, machines), disks: Self.different(old.disks, disks),
             tasks: Self.different(old.tasks, tasks), load: Self.different(old.load, load),
-            events: Self.some(events.filter { $0.id > lastEvent }), gone: gone == ClusterChanges.Gone() ? nil : gone)
+            events: Self.some(events.filter { $0.id > lastEvent }), gone: gone == ClusterChanges.Gone() ? nil : gone,
+            delayed: delayed == old.delayed ? nil : delayed)
         return changes == ClusterChanges() ? nil : changes
     }
 
@@ -43,40 +44,14 @@ struct ClusterPicture: Sendable {
             cluster: cluster, nodes: nodes.compactMapValues { $0.narrowed(to: sight) },
             machines: machines.compactMapValues { $0.narrowed(to: sight) }, disks: disks.compactMapValues { $0.narrowed(to: sight) },
             tasks: tasks.compactMapValues { $0.narrowed(to: sight) }, load: load.compactMapValues { $0.narrowed(to: sight) },
-            events: events.compactMap { $0.narrowed(to: sight) })
+            events: events.compactMap { $0.narrowed(to: sight) }, delayed: delayed)
     }
 
     private static func different<Key: Comparable, Value: Equatable>(_ old: [Key: Value], _ new: [Key: Value]) -> [Value]? {
-        some(new.filter { old[$0.key] != $0.value }.sorted { $0.key < $1.key }.map(\.value))
+        old == new ? nil : some(new.filter { old[$0.key] != $0.value }.sorted { $0.key < $1.key }.map(\.value))
     }
     private static func gone<Key: Comparable, Value>(_ old: [Key: Value], _ new: [Key: Value]) -> [Key]? {
         some(old.keys.filter { new[$0] == nil }.sorted())
     }
     private static func some<Value>(_ values: [Value]) -> [Value]? { values.isEmpty ? nil : values }
-}
-
-extension ClusterPicture {
-    /// Asks a node for all of it.
-    ///
-    /// - Parameter last: What costs more to ask for is taken from there, unless it is old.
-    static func take(of node: RouteTable, after last: ClusterPicture?, withDisks: Bool) async throws(APIError) -> ClusterPicture {
-        async let status = Result { () async throws(APIError) in try await node.call(Endpoints.clusterStatus) }
-        async let nodes = Result { () async throws(APIError) in try await node.call(Endpoints.nodes) }
-        async let machines = Result { () async throws(APIError) in try await node.call(Endpoints.machines) }
-        async let tasks = Result { () async throws(APIError) in try await node.call(Endpoints.tasks) }
-        async let loads = Result { () async throws(APIError) in try await node.call(Endpoints.loads) }
-        let lastEvent = last?.events.last?.id ?? 0
-        async let events = Result { () async throws(APIError) in try await node.call(Endpoints.events, lastEvent) }
-        var disks = last?.disks
-        // A SAN that is away is told by the machines and the warnings; what was known of its disks stays.
-        if withDisks || disks == nil, let found = try? await node.call(Endpoints.disks) {
-            disks = Dictionary(found.map { ($0.id, $0) }) { $1 }
-        }
-        let history = (last?.events ?? []) + (try await events.get())
-        return ClusterPicture(
-            cluster: try await status.get(), nodes: Dictionary(try await nodes.get().map { ($0.name, $0) }) { $1 },
-            machines: Dictionary(try await machines.get().map { ($0.machine.name, $0) }) { $1 }, disks: disks ?? [:],
-            tasks: Dictionary(try await tasks.get().map { ($0.id, $0) }) { $1 },
-            load: Dictionary(try await loads.get().map { ($0.node, $0) }) { $1 }, events: history.suffix(ClusterState.historyLimit))
-    }
 }

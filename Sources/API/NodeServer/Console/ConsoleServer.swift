@@ -7,7 +7,7 @@ import Logging
 import NIOCore
 import ServiceLifecycle
 
-/// Failover Cluster Manager in the browser: the console's pages, and the node's API for users who signed in there.
+/// Serves the pages of the web console, and the node's API for users who signed in there.
 ///
 /// It has a port of its own, and an end of its own: a port that is taken, or pages that are missing, keep nothing else from running.
 public struct ConsoleServer: Service {

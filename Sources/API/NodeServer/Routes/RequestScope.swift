@@ -1,4 +1,6 @@
 import ClusterAPI
+import ClusterModel
+import Foundation
 import Hummingbird
 import Logging
 import NIOCore
@@ -31,7 +33,18 @@ struct APIContext: RequestContext {
     func call(_ endpoint: EndpointDescription, by caller: Caller) -> APICall<NoContent> {
         let user: APIUser? =
             if case .user(let name, let role, let sight) = caller { APIUser(name: name, role: role, sight: sight) } else { nil }
-        return APICall(endpoint, endpoint.parameters.map { parameters.get($0) ?? "" }, body: NoContent(), user: user)
+        return APICall(endpoint, endpoint.parameters.map { parameters.value(of: $0, in: endpoint) }, body: NoContent(), user: user)
+    }
+}
+
+extension Parameters {
+    /// A path parameter. The name of a VM, snapshot or image becomes its identifier, so that permissions, tasks and the audit log agree.
+    func value(of key: String, in endpoint: EndpointDescription) -> String {
+        let text = self.get(key) ?? ""
+        let collections = ["/v1/machines/", "/v1/imports/", "/v1/images/"]
+        guard key == "snapshot" || key == "name" && collections.contains(where: endpoint.path.hasPrefix) else { return text }
+        // The handler reports an invalid name.
+        return text.removingPercentEncoding.flatMap { try? VMName($0) }?.rawValue ?? text
     }
 }
 

@@ -30,8 +30,21 @@ extension Routes {
                 } while scope.caller.part(of: events)?.isEmpty == true
                 return events
             },
+            Route(Endpoints.searchEvents) { scope, call in try await searchEvents(call.body, for: scope.caller) },
             after(Endpoints.prepareJoin) { joiners.add($0.address) },
         ]
+    }
+
+    /// Repeats the test on what the caller can see, so that a search reveals nothing about hidden text.
+    private func searchEvents(_ query: EventQuery, for caller: Caller) async throws(APIError) -> [ClusterEvent] {
+        var (found, page): ([ClusterEvent], EventQuery) = ([], query)
+        repeat {
+            let events = try await node.call(Endpoints.searchEvents, body: page)
+            found += caller.part(of: events)?.filter(query.predicate) ?? []
+            guard events.count == page.limit else { break }
+            (page.before, page.limit) = (events.last?.id, EventQuery.limits.upperBound)
+        } while found.count < query.limit
+        return Array(found.prefix(query.limit))
     }
 
     /// Checks that run on the node that receives a request, before it is handled or forwarded.
@@ -44,6 +57,10 @@ extension Routes {
             },
             before(Endpoints.deployTemplate) { try await $0.requireMayDeploy($1.body) },
             Route(Endpoints.changeMachine) { scope, call in
+                try await scope.requireMayName(call.body.definition.hostFiles)
+                return try await node.handle(call.with(body: scope.permitted(call.body)))
+            },
+            Route(Endpoints.previewChange) { scope, call in
                 try await scope.requireMayName(call.body.definition.hostFiles)
                 return try await node.handle(call.with(body: scope.permitted(call.body)))
             },

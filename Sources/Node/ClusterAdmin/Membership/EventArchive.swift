@@ -5,7 +5,7 @@ import Foundation
 ///
 /// What happened while the node was off may be missing. Two files take turns, so that it never grows beyond both.
 struct EventArchive: Sendable {
-    private let path: String
+    let path: String
     private var lastID: UInt64?
     private static let largest = 4 << 20
 
@@ -47,6 +47,20 @@ struct EventArchive: Sendable {
         let newer = Self.events(in: path, before: id, atMost: count)
         guard newer.count < count else { return newer }
         return Self.events(in: path + ".old", before: newer.first?.id ?? id, atMost: count - newer.count) + newer
+    }
+
+    /// The matching events, newest first.
+    func search(_ query: EventQuery) -> [ClusterEvent] {
+        let (decoder, matches) = (JSONDecoder(), query.predicate)
+        var found: [ClusterEvent] = []
+        for file in [path, path + ".old"] {
+            for line in [UInt8](FileManager.default.contents(atPath: file) ?? Data()).split(separator: UInt8(ascii: "\n")).reversed() {
+                guard found.count < query.limit else { return found }
+                // A power cut can leave half a line.
+                if let event = try? decoder.decode(ClusterEvent.self, from: Data(line)), matches(event) { found.append(event) }
+            }
+        }
+        return found
     }
 
     /// Events lie in the order of their numbers, so few lines have to be read to find the place.

@@ -186,7 +186,7 @@ extension MembershipService {
                     throw APIError(.refused, "\(name) has running VMs: \(names). Stop them first. Nothing was changed.")
                 }
             }
-            try await engine.propose(.destroyCluster(reason: "Requested by \(by)."), requestedBy: by)
+            try await engine.propose(.destroyCluster(reason: ""), requestedBy: by)
             await report("cluster marked as destroyed in the configuration")
             // A node that did not respond may still run VMs, so its volumes stay with this cluster.
             let unreleased = silent.isEmpty ? await self.releaseVolumes(of: state) : []

@@ -131,7 +131,7 @@ extension MembershipService {
 
     public func cancelUpdate() async throws(APIError) -> ClusterUpdateStatus {
         let by = requester
-        try await context.engine.propose(.endUpdate(problem: ClusterUpdate.cancellation(by: by)), requestedBy: nil)
+        try await context.engine.propose(.endUpdate(problem: ClusterUpdate.cancellation(by: by)), requestedBy: by)
         return Self.status(try await openState())
     }
 

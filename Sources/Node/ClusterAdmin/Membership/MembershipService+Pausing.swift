@@ -26,8 +26,8 @@ extension MembershipService {
             let from = await engine.configuration()?.lastEventID ?? 0
             try await engine.propose(
                 .pauseNode(
-                    node: node.id, drain: request.drain, reason: "Requested by \(by).", untilUp: request.untilUp == true ? true : nil),
-                requestedBy: nil)
+                    node: node.id, drain: request.drain, reason: "", untilUp: request.untilUp == true ? true : nil),
+                requestedBy: by)
             guard request.drain else { return "\(target) is paused and accepts no new VMs. Its current VMs keep running." }
             return try await Self.awaitDrained(node, since: from, context, report)
         }
@@ -156,7 +156,7 @@ extension MembershipService {
             await report("checking for heartbeats from \(target)")
             let silence = try await Self.silence(of: node, engine)
             try await engine.propose(
-                .confirmNodeOff(node: node.id, reason: "\(by) confirmed that the node is powered off. \(silence)"), requestedBy: nil)
+                .confirmNodeOff(node: node.id, reason: "\(by) confirmed that the node is powered off. \(silence)"), requestedBy: by)
             return "\(target) is confirmed off. Its VMs restart on other nodes. Keep the host powered off until you have checked it."
         }
     }

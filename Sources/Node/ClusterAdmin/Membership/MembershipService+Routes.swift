@@ -32,6 +32,16 @@ extension MembershipService {
         Route(Endpoints.setWitness) { try await $0.setWitness($1.body) },
         Route(Endpoints.forceQuorum) { try await $0.forceQuorum($1.body) },
         Route(Endpoints.noteEvent) { try await $0.noteEvent($1.body) },
+        Route(Endpoints.protection) { service, _ in try await service.protectionReport() },
+        Route(Endpoints.acknowledgeWarning) { service, call in
+            try await service.protection.acknowledge(call.text("name"), reason: call.body.reason)
+            return try await service.protectionReport()
+        },
+        Route(Endpoints.withdrawAcknowledgment) { service, call in
+            try await service.protection.withdrawAcknowledgment(call.text("name"))
+            return try await service.protectionReport()
+        },
+        Route(Endpoints.searchEvents) { try await $0.searchEvents($1.body) },
         Route(Endpoints.events) { try await $0.events(after: $1.number("after")) },
         Route(Endpoints.earlierEvents) { try await $0.events(before: $1.number("event")) },
         Route(streaming: Endpoints.followEvents) { try await $0.followEvents(after: $1.number("after")) },

@@ -1,8 +1,10 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
+import DiskImages
 import Executors
 import Foundation
+import Logging
 import Membership
 import NodeContext
 import NodeStorage
@@ -34,7 +36,8 @@ extension MembershipService {
             // This node reports its own certificate also without quorum.
             if facts.node != node, let warning = facts.certificateWarning { report.warnings.append(warning) }
         }
-        report.warnings += await volumeMonitor.warnings
+        let volumeProblems = await volumeMonitor.problems
+        report.warnings += volumeProblems.map(\.message)
         report.warnings += result.problems.filter { $0.volumes != nil }.map { "\($0.message) \($0.remedy)" }
         let acknowledged = result.acknowledgments ?? []
         let reported = result.problems.map(\.message) + acknowledged.map(\.message)
@@ -45,10 +48,50 @@ extension MembershipService {
         report.otherWarnings = report.warnings.filter { warning in
             !covered.contains(warning) && !backups.contains(warning) && !reported.contains { warning.hasPrefix($0) }
         }
+        // The harmless ones become notices.
+        let problems = volumeProblems.filter { $0.severity != .ok }
+        let known = (problems + (result.notices ?? []) + [state.unplannedVMNotice].compactMap(\.self)).map(\.message)
+        let notices = (report.otherWarnings ?? []).filter { !known.contains(where: $0.hasPrefix) }.map {
+            ProtectionProblem(.cluster, .warning, $0, remedy: "")
+        }
+        report.protection = state.adding(problems: problems, notices: notices + (await capacityNotices()), to: result)
         // An empty list promises a failover.
         guard !forecast.machines.values.contains(where: { $0.outcome == .unknown }) else { return report }
         if quorum.canSpareNode { report.shortages = forecast.shortages }
         return report
+    }
+
+    /// The report of the cluster status, after all nodes were queried. Clients therefore count the same problems in both.
+    func protectionReport() async throws(APIError) -> ProtectionReport {
+        try await protection.refresh()
+        guard let report = try await clusterStatus().protection else { throw error(.failed, "The protection was not assessed.") }
+        return report
+    }
+
+    /// Sets the source of the forecasts of full volumes and memory.
+    package func useCapacityForecast(_ forecast: @escaping @Sendable () async throws -> [CapacityWarning]) { capacityForecast = forecast }
+
+    /// What will be full within two months.
+    private func capacityNotices() async -> [ProtectionProblem] {
+        guard let capacityForecast else { return [] }
+        await capacity.renew(after: .seconds(600)) { [logger] known in
+            do { return try await capacityForecast() } catch {
+                logger.info("cannot forecast the capacity", metadata: ["error": "\(error)"])
+                return known
+            }
+        }
+        return (await capacity.known ?? []).compactMap { warning in
+            let days = max(Int((warning.fullAt.timeIntervalSinceNow / 86_400).rounded(.up)), 1)
+            guard days <= 60 else { return nil }
+            var notice = ProtectionProblem(
+                warning.volume == nil ? .memory : .storage, .warning,
+                "\(warning.volume.map { "Volume \($0)" } ?? "Host memory") will be full in \(counted(days, "day")) at the current growth rate.",
+                remedy: warning.volume == nil
+                    ? "Add memory or a node, or stop VMs that you do not need."
+                    : "Move disks to another volume, delete unused VMs or images, or add a volume.")
+            notice.volumes = warning.volume.map { [$0] }
+            return notice
+        }
     }
 
     private func report(of view: ClusterMember.View, _ quorum: QuorumStanding) -> ClusterStatusReport {
@@ -205,6 +248,19 @@ extension MembershipService {
     public func events(before: UInt64) async throws(APIError) -> [ClusterEvent] {
         try context.requireCluster()
         return archive.events(before: before, atMost: 500)
+    }
+
+    func searchEvents(_ query: EventQuery) async throws -> [ClusterEvent] {
+        guard EventQuery.limits.contains(query.limit) else {
+            throw error(.invalid, "The limit must be between 1 and \(EventQuery.limits.upperBound).")
+        }
+        // The configuration has the newest events, also if the archive lags or cannot be written.
+        let recent = try await memberView().state.history
+        let found = Array(recent.reversed().lazy.filter(query.predicate).prefix(query.limit))
+        guard found.count < query.limit, let oldest = recent.first?.id, oldest > 1 else { return found }
+        var rest = query
+        (rest.before, rest.limit) = (min(oldest, query.before ?? .max), query.limit - found.count)
+        return found + (try await FileCalls(about: archive.path).run(within: .seconds(40)) { [archive, rest] in archive.search(rest) })
     }
 
     public func followEvents(after: UInt64) async throws(APIError) -> AsyncThrowingStream<ClusterEvent, any Error> {

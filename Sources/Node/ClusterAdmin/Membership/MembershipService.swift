@@ -27,6 +27,8 @@ package actor MembershipService: ClusterComponent {
     let engineGate = SerialGate()
     var archive: EventArchive
     var archiveProblem: String?
+    var capacityForecast: (@Sendable () async throws -> [CapacityWarning])?
+    nonisolated let capacity = RefreshingCache<[CapacityWarning]>()
     /// When this node learned that its cluster was destroyed.
     var destroyedSince: ContinuousClock.Instant?
     /// Why it is not armed, as it was told last.

@@ -93,7 +93,9 @@ package actor LoadBalancer {
 
     /// An optional migration must not throttle the guest.
     private static func request(for move: BalanceMove) -> MigrationOrder {
-        MigrationOrder(vm: move.machine, from: move.from, destination: move.to, kind: .live, autoConverge: false)
+        MigrationOrder(
+            vm: move.machine, from: move.from, destination: move.to, kind: .live, autoConverge: false,
+            reason: MigrationOrder.reason(from: "Automatic balancing. \(move.reason)"))
     }
 
     private func reportOverload(in state: ClusterState) async {

@@ -27,13 +27,6 @@ package actor ProtectionMonitor: ClusterComponent {
         readings = ProtectionReadings(environment: environment, machines: machines, replicas: replicas)
     }
 
-    /// The endpoints that this component handles.
-    package static let routes: [Route<ProtectionMonitor>] = [
-        Route(Endpoints.protection) { monitor, _ in try await monitor.check() },
-        Route(Endpoints.acknowledgeWarning) { try await $0.acknowledge($1.text("name"), reason: $1.body.reason) },
-        Route(Endpoints.withdrawAcknowledgment) { try await $0.withdrawAcknowledgment($1.text("name")) },
-    ]
-
     /// Runs until it is canceled.
     package func run() async {
         await withDiscardingTaskGroup { group in
@@ -44,18 +37,14 @@ package actor ProtectionMonitor: ClusterComponent {
         }
     }
 
-    /// Queries all nodes, and waits for them.
-    private func check() async throws(APIError) -> ProtectionReport {
-        let before = try await memberView()
-        let current = before.standing.mayAct ? await readings.fresh(for: before.state) : ProtectionReadings.Values()
-        let (view, now) = (try await memberView(), WallTime(Date()))
-        guard view.standing.mayAct else { return view.state.protectionWithoutQuorum(on: node, at: now) }
+    /// Queries all nodes, and waits for them. The next report uses the results.
+    func refresh() async throws(APIError) {
+        let view = try await memberView()
+        if view.standing.mayAct { _ = await readings.fresh(for: view.state) }
         reports = AssessmentCache()
-        let report = reports.assess(view.state, facts: current.facts, replicas: current.replicas, at: now).assessment.report
-        return view.state.applyingAcknowledgments(to: report, facts: current.facts)
     }
 
-    private func acknowledge(_ id: String, reason: String) async throws -> ProtectionReport {
+    func acknowledge(_ id: String, reason: String) async throws {
         if let problem = Acknowledgment.problem(ofReason: reason) { throw error(.invalid, problem) }
         try await requireQuorum(to: "acknowledge a warning")
         // Without the existing acknowledgments, so that a repeated request replaces the reason.
@@ -72,10 +61,9 @@ package actor ProtectionMonitor: ClusterComponent {
         try await registry.settle(.changeAcknowledgments(change: .add(acknowledgment: added)), requestedBy: requester) {
             $0.acknowledgments?.contains(added) == true
         }
-        return try await check()
     }
 
-    private func withdrawAcknowledgment(_ id: String) async throws -> ProtectionReport {
+    func withdrawAcknowledgment(_ id: String) async throws {
         try await requireQuorum(to: "withdraw an acknowledgment")
         guard try await memberView().state.acknowledgments?.contains(where: { $0.id == id }) == true else {
             throw error(.notFound, "There is no acknowledged warning with this ID. See: apus cluster protection")
@@ -83,7 +71,6 @@ package actor ProtectionMonitor: ClusterComponent {
         try await registry.settle(.changeAcknowledgments(change: .withdraw(id: id)), requestedBy: requester) {
             $0.acknowledgments?.contains { $0.id == id } != true
         }
-        return try await check()
     }
 
     /// On the leader, removes the acknowledgments whose warnings are absent from two consecutive reports.

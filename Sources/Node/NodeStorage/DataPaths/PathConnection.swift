@@ -12,6 +12,7 @@ actor PathConnection {
         var session: any SANSession
         var inventory: SharedDiskInventory
         var volumes: [DiskID: ClusterSharedVolume]
+        let surveyedAt = ContinuousClock.now
     }
 
     /// How long a request that concerns several paths waits for one of them.

@@ -1,7 +1,6 @@
 import ClusterAPI
 import ClusterModel
 import ClusterRules
-import Crypto
 import DiskImages
 import Foundation
 import Logging
@@ -61,16 +60,16 @@ package actor ImageLibrary: NodeComponent {
                 additions[name].map { "Adding the image: \(Int((($0.detail as? DiskProgress)?.fraction ?? 0) * 100))%." }
                 ?? "The image is incomplete: \(maker) is still adding it or was interrupted."
         }
-        return ImageStatus(
+        var status = ImageStatus(
             name: name, volume: state.volumes[image.extent.disk] ?? "", byteCount: image.byteCount, digest: image.digest,
             addedAt: image.addedAt.date, usedBy: state.users(of: name), note: note)
+        (status.displayName, status.allocatedByteCount) = (image.displayName, image.extent.byteCount)
+        (status.isSparse, status.isISO) = (image.isSparse, image.isISO)
+        return status
     }
 
     package func add(_ request: AddImageRequest) async throws(APIError) -> ImageStatus {
         let name = request.name
-        guard name.rawValue.utf8.count <= LibraryImage.maximumNameLength else {
-            throw error(.invalid, "An image name can have at most \(LibraryImage.maximumNameLength) characters. Choose a shorter name.")
-        }
         let webFile = WebFile(request.path)
         guard webFile != nil || request.path.hasPrefix("/") else {
             throw error(.invalid, "Specify the image as an absolute path on \(node) or as a URL: https://...")
@@ -118,21 +117,30 @@ package actor ImageLibrary: NodeComponent {
             file = try await DiskImage.open(request.path, unpackingIn: configuration.directories.state) { progress.note(unpacked: $0) }
         } catch { throw self.error(.invalid, "\(error)") }
         guard file.byteCount > 0 else { throw error(.invalid, "\(request.path) is empty.") }
-        let order = RoomOrder.makeImage(name: name, byteCount: file.byteCount, volume: request.volume, maker: node)
+        // Older nodes know neither sparse images nor these properties.
+        let hasLevel = await registry.state?.hasLevel(ClusterState.safeDefaultsLevel) == true
+        let (isISO, sparseSpace): (Bool, UInt64?)
+        do {
+            isISO = try await file.isOpticalDisc()
+            sparseSpace = hasLevel && !isISO ? ImageCopy.sparseSpace(data: try await file.thinByteCount(), of: file.byteCount) : nil
+        } catch { throw self.error(.invalid, "\(error)") }
+        let order = RoomOrder.makeImage(name: name, byteCount: sparseSpace ?? file.byteCount, volume: request.volume, maker: node)
         let grant = try await toItsEnd { [allocator] () async throws(APIError) in try await allocator.change(order) }
         guard var image = grant.image else { throw error(.failed, "Failed to allocate space for \(name).") }
         let incomplete = image
         job.detail = progress
         do {
-            progress.begin(total: image.extent.byteCount + file.byteCount * 2)
-            let bytes = try await storage.bytes(of: image, named: name, in: registry)
-            try await bytes.zero(at: 0, count: bytes.byteCount) { progress.advance(to: $0) }
-            progress.endStep(of: image.extent.byteCount)
-            let total = Double(file.byteCount)
-            try await file.write(to: bytes) { progress.advance(to: UInt64($0 * total)) }
-            progress.endStep(of: file.byteCount)
-            // Of what the volume gives back: it tells that all has arrived.
-            image.digest = try await digest(of: bytes, byteCount: image.byteCount) { progress.advance(to: $0) }
+            let space = try await storage.bytes(of: image, named: name, in: registry)
+            let copy = ImageCopy(file: file, progress: progress)
+            image.byteCount = file.byteCount
+            if sparseSpace == nil {
+                image.digest = try await copy.write(to: space)
+            } else {
+                let disk = storage.sparseImage(in: space, byteCount: image.wholeByteCount)
+                image.digest = try await copy.write(to: disk, temporaryDirectory: configuration.directories.state)
+                image.isSparse = true
+            }
+            if hasLevel { (image.displayName, image.isISO) = (request.displayName, isISO ? true : nil) }
             image.maker = nil
             let whole = image
             try await toItsEnd { () async throws in
@@ -158,19 +166,6 @@ package actor ImageLibrary: NodeComponent {
         try await requireQuorum(to: "remove an image")
         // If this node was fenced, the name may belong to another image by now.
         if await registry.state?.images?[name] == image { try await allocator.change(.removeImage(name: name)) }
-    }
-
-    private func digest(of bytes: StoredBytes, byteCount: UInt64, progress: (UInt64) -> Void) async throws -> String {
-        var hash = SHA256()
-        var offset: UInt64 = 0
-        while offset < byteCount {
-            let count = min(4 << 20, byteCount - offset)
-            let whole = (count + 4_095) / 4_096 * 4_096
-            hash.update(data: try await bytes.read(at: offset, count: Int(whole)).prefix(Int(count)))
-            offset += count
-            progress(offset)
-        }
-        return hexadecimal(hash.finalize())
     }
 
     package func remove(_ name: ImageName) async throws(APIError) {

@@ -252,9 +252,11 @@ package struct ReplicatedOwnership: MachineRegistry {
             if let view = await engine.view, let from = view.state.node(named: node)?.id, let to = view.state.node(named: owner)?.id {
                 let isPresent = view.standing.ring.contains(to)
                 guard isPresent || uncertain != nil else { return .notWritten("\(owner) is no longer online.") }
-                let change = OwnerChange(
+                var change = OwnerChange(
                     machine: machine.name, from: from, to: isPresent ? to : from, epoch: epoch, cause: isPresent ? cause : .reconciliation)
-                switch await engine.submit(.changeOwner(change: change), requestedBy: Requester.name, within: Self.answer).outcome {
+                change.reason = Requester.reason
+                let user = change.cause == .migration ? Requester.name ?? "an administrator at \(node)" : Requester.name
+                switch await engine.submit(.changeOwner(change: change), requestedBy: user, within: Self.answer).outcome {
                 case .applied: return isPresent ? .written : .notWritten("\(owner) is no longer online.")
                 case .rejected(let reason):
                     if let now = await engine.view?.state.machines[machine.name], now.owner == to, now.epoch == epoch { return .written }

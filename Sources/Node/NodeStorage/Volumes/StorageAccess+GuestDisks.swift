@@ -22,6 +22,11 @@ extension StorageAccess {
         GuestDisk(in: try await content(of: location, through: filter), isThin: disk.isThin == true, byteCount: disk.byteCount)
     }
 
+    /// Opens a sparse image of the library, which has the format of a thin disk.
+    nonisolated func sparseImage(in space: StoredBytes, byteCount: UInt64) -> GuestDisk {
+        GuestDisk(in: space, isThin: true, byteCount: byteCount)
+    }
+
     /// Opens the image of a thin disk, for its snapshots and its metadata.
     package func openImage(of disk: String, in machine: VirtualMachine, through filter: DiskFilter = { $0 }) async throws -> ThinImage {
         guard machine.storedDisk(disk)?.isThin == true else {

@@ -125,7 +125,15 @@ package actor StorageAccess {
     // MARK: Disks
 
     /// The disks of all data paths. A stalled path contributes its last known state, and a path without a session is left out.
-    package func inventory() async throws -> [SharedDiskStatus] { try await surveyAllPaths().flatMap(\.link.inventory.statuses) }
+    package func inventory() async throws -> [SharedDiskStatus] {
+        try await surveyAllPaths().flatMap { link, isStalled in
+            link.inventory.statuses.map { status in
+                var status = status
+                if isStalled { status.ageSeconds = Int((ContinuousClock.now - link.surveyedAt).components.seconds) }
+                return status
+            }
+        }
+    }
 
     /// The disks of the SAN. It fails if the SAN is unreachable.
     package func sanInventory() async throws -> [SharedDiskStatus] { try await san.surveyAgain().inventory.statuses }

@@ -25,14 +25,19 @@ package struct VolumeAllocator: NodeComponent {
         return disks.map(state.annotated)
     }
 
-    /// The list for administrators: ``disks()``, and each unreadable backend disk as a damaged disk of size 0.
+    /// The list for administrators: the disks with the usage of the volumes, and each unreadable disk of the cluster as a damaged disk.
     package func disksIncludingUnreadable() async throws(APIError) -> [SharedDiskStatus] {
-        guard let state = await registry.state, let backends = state.backends, !backends.isEmpty else { return try await disks() }
+        guard let state = await registry.state else { return try await disks() }
         var listed: [SharedDiskStatus] = []
         var failure: String?
-        do { listed = try await disks() } catch { failure = error.message }
-        for id in Set(backends.keys).subtracting(listed.map(\.id)).sorted() {
-            let cause = await storage.connections[.backend(id)]?.openFailure ?? failure ?? "The disk has not responded yet."
+        do { listed = try await storage.inventory().map(state.annotatedWithUsage) } catch {
+            let error = translate(error, while: "Listing the shared disks")
+            guard state.backends?.isEmpty == false else { throw error }
+            failure = error.message
+        }
+        for id in Set((state.backends ?? [:]).keys).union(state.volumes.keys).subtracting(listed.map(\.id)).sorted() {
+            let path: DataPathID = state.backends?[id] == nil ? .san : .backend(id)
+            let cause = await storage.connections[path]?.openFailure ?? failure ?? "The disk does not respond."
             // The CLI and the console take the label from this text.
             let subject = state.volumes[id].map { "volume \($0)" } ?? "the disk"
             let disk = SharedDiskStatus(

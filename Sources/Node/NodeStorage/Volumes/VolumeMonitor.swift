@@ -9,6 +9,8 @@ package actor VolumeMonitor: NodeComponent {
     package nonisolated let environment: NodeEnvironment
     private let storage: StorageAccess
     private var found: [DiskID: [VolumeWarning]] = [:]
+    /// The labels of the volumes that are overcommitted.
+    private var overcommitted: Set<String> = []
     /// The new owners of the volumes that the cluster has lost.
     private var foreignOwners: [DiskID: VolumeOwner] = [:]
     /// Every node tracks the warnings, so that a new coordinator does not repeat them.
@@ -23,7 +25,15 @@ package actor VolumeMonitor: NodeComponent {
     }
 
     /// The results of the last check.
-    package var warnings: [String] { found.values.joined().map(\.description).sorted() }
+    package var problems: [ProtectionProblem] {
+        found.values.joined().sorted { $0.description < $1.description }.map { warning in
+            // A full volume pauses no VM unless it is overcommitted.
+            let isHarmless = warning.severity == .warning && !overcommitted.contains(warning.volume)
+            var problem = ProtectionProblem(.storage, isHarmless ? .ok : warning.severity, warning.description, remedy: "")
+            problem.volumes = [warning.volume]
+            return problem
+        }
+    }
 
     /// Runs until it is cancelled. It checks once a minute, and after a configuration change while there are warnings.
     package func run() async {
@@ -34,7 +44,7 @@ package actor VolumeMonitor: NodeComponent {
             for disk in state.volumes.keys { owners[disk] = await storage.foreignOwner(of: disk) }
             defer { foreignOwners = owners }
             if owners == foreignOwners, let lastCheck, ContinuousClock.now - lastCheck.time < .seconds(60),
-                warnings.isEmpty || lastCheck.index == state.appliedIndex
+                found.values.allSatisfy(\.isEmpty) || lastCheck.index == state.appliedIndex
             {
                 continue
             }
@@ -49,7 +59,11 @@ package actor VolumeMonitor: NodeComponent {
     }
 
     private func check(_ disk: DiskID, in state: ClusterState) async throws {
-        var warnings = VolumeWarning.all(for: state.annotated(try await storage.currentStatus(of: disk)))
+        let status = state.annotatedWithUsage(try await storage.currentStatus(of: disk))
+        if let label = state.volumes[disk] {
+            if status.provisionedByteCount ?? 0 > status.byteCount { overcommitted.insert(label) } else { overcommitted.remove(label) }
+        }
+        var warnings = VolumeWarning.all(for: status)
         if let owner = await storage.foreignOwner(of: disk), let label = await registry.state?.volumes[disk] {
             warnings = [.lost(volume: label, to: owner)]
         }

@@ -33,7 +33,7 @@ struct InPlaceRestore: Sendable {
         let backup = try await service.catalog.backup(BackupSelection(machine: name, id: request.id), in: state)
         let text = try await backup.repository.definition(in: backup.backup)
         var definition = try VMDefinitionFile.parse(text, fileName: "The definition in the backup")
-        (definition.name, definition.id) = (name, current.definition.id)
+        (definition.spelledName, definition.id) = (current.definition.spelledName, current.definition.id)
         // The backup can be older than the conversion to a template.
         definition.isTemplate = current.definition.isTemplate ?? definition.isTemplate
         try DefinitionRules.check(definition)
@@ -60,15 +60,8 @@ struct InPlaceRestore: Sendable {
 
     /// The same for every restore of a VM, so that two of them exclude each other.
     private var stagingName: VMName {
-        var staging = definition
-        do {
-            staging.name = try VMName("\(name)-restore")
-            try DefinitionRules.check(staging)
-            return staging.name
-        } catch {
-            // The name is too long for the extent names.
-            return VMName(unchecked: String(definition.id.uuidString.lowercased().prefix(min(name.rawValue.count, 8))))
-        }
+        let text = "\(name)-restore"
+        return VMName(unchecked: text.utf8.count <= 63 ? text : String(definition.id.uuidString.lowercased().prefix(8)))
     }
 
     private func check() async throws {

@@ -66,7 +66,9 @@ extension ReplicaStorage {
             // Earlier reassignments of this round have changed the load.
             let current = try await currentState()
             guard let target = ReplicaAdmission.node(for: id, in: current), target != entry.owner else { return }
-            try await reassign(id, to: NodeName(unchecked: current.name(of: target)))
+            try await Requester.$reason.withValue("\(node) is paused or drained.") {
+                try await reassign(id, to: NodeName(unchecked: current.name(of: target)))
+            }
         }
     }
 

@@ -20,12 +20,18 @@ extension VMController {
     func desiredStateReport() async -> ClusterCommand? {
         guard let inLog = await registry.state?.machines[name], queue.lock.isFree, record?.owner == node else { return nil }
         switch sync(with: inLog) {
-        case .report: return stored.shouldRun ? .startMachine(machine: name) : .stopMachine(machine: name)
+        case .report: return stored.shouldRun ? .startMachine(machine: name) : .stopMachine(machine: name, reason: stopReason)
         case .followLog: since.nextRound = clock.now
         // A start that a power-off has preempted can still reach the log.
         case .agreed: if stored.isConfirmed != true, notes.startsInFlight == 0 { note { $0.isConfirmed = true } }
         }
         return nil
+    }
+
+    /// Why the VM has stopped without a request in the log.
+    private var stopReason: String {
+        if [.crashed, .lost].contains(rest.state) { return rest.note ?? "The VM has failed." }
+        return notes.hasGuestShutDown ? "The guest has shut down." : "The VM stopped on \(node) before the cluster could record it."
     }
 
     private func sync(with inLog: ClusterMachine) -> DesiredStateSync {

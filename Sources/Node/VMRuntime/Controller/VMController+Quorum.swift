@@ -258,9 +258,9 @@ extension VMController {
         guard inLog.pendingStart == nil, problem == nil || quorum.problems.isNew(.init("", detail: problem), at: clock.now) else {
             return (order, ReconciliationFinding(machine: name, problem: problem, sentence: nil))
         }
+        let fault = await local?.state == .ioError ? "is paused because of a disk error" : "is not in its expected state"
         let finding = ReconciliationFinding(
-            machine: name, problem: problem,
-            sentence: problem == nil ? "\(name) is in its expected state again." : "\(name) is not in its expected state.",
+            machine: name, problem: problem, sentence: "\(name) \(problem == nil ? "is in its expected state again" : fault).",
             severity: overlap == nil ? nil : .error)
         return (order, finding)
     }

@@ -145,6 +145,7 @@ extension VMController {
             // A new owner that is already starting the VM would overrule this request.
             if process == nil, gate.mayStart { try await revokeHandover() }
             if !force, let local, try await !shutDown(local, for: .stop) { return }
+            notes.hasGuestShutDown = false
             try update { $0.shouldRun = false }
             try await endQEMU()
             rest.state = .stopped

@@ -93,6 +93,7 @@ extension VMController {
         rest.state = .stopped
         if stored.shouldRun {
             if try await beginRest() { return }
+            notes.hasGuestShutDown = life.qemu != .running
             try update { $0.shouldRun = false }
         }
         await closeOutgoing()
@@ -196,13 +197,16 @@ extension VMController {
                     [starting], on: others, beside: state.machines.values, images: state.images ?? [:], ruleSets: state.ruleSets ?? [:]
                 ).nodes[name]
             else { return }
-            guard case .applied = try await give(machine, to: successor) else { return }
+            guard case .applied = try await give(machine, to: successor, because: rest.note ?? "\(node) cannot start the VM.") else {
+                return
+            }
             recordEvent(name, "\(name) was reassigned to \(state.name(of: successor)). \(rest.note ?? "")", .warning)
         } catch { log("failed to reassign a VM to another node", error) }
     }
 
-    private func give(_ machine: ClusterMachine, to successor: NodeID) async throws -> OrderOutcome {
-        let change = OwnerChange(machine: machine.name, from: machine.owner, to: successor, epoch: machine.epoch + 1, cause: .migration)
+    private func give(_ machine: ClusterMachine, to successor: NodeID, because reason: String) async throws -> OrderOutcome {
+        var change = OwnerChange(machine: machine.name, from: machine.owner, to: successor, epoch: machine.epoch + 1, cause: .migration)
+        change.reason = reason
         let outcome = try await proposeHandover(.changeOwner(change: change), at: machine.epoch)
         if case .applied = outcome { try await forget() }
         return outcome
@@ -239,7 +243,7 @@ extension VMController {
                 throw error(.refused, "\(exclusion) No other node can run it now: \(placement.left[name] ?? "")")
             }
             try await registry.want(.running, of: name, requestedBy: requester)
-            switch try await give(machine, to: successor) {
+            switch try await give(machine, to: successor, because: exclusion) {
             case .applied: break
             case let outcome: throw error(.refused, "\(exclusion) Failed to reassign the VM to \(state.name(of: successor)): \(outcome)")
             }

@@ -63,6 +63,8 @@ actor VMController: ManagedVM {
         var mayHaveRunBefore = false
         /// The number of start requests that may still write to the log.
         var startsInFlight = 0
+        /// Whether the guest, and no request, has caused the latest stop.
+        var hasGuestShutDown = false
     }
 
     /// What is to be said of it while there is no QEMU, or while that has nothing to say.

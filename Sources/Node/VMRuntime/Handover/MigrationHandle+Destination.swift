@@ -80,7 +80,7 @@ extension MigrationHandle {
             becomeOwner()
             return await reply(took: .zero, from: arrived)
         case .handBack(let theirs):
-            let returned = try await registry.outrank(read, with: theirs, of: machine)
+            let returned = try await returnOwnership(read, as: theirs)
             await dropArrival()
             return ResumeReply(resumeMilliseconds: 0, returnedEpoch: returned.epoch)
         case .refuse(let reason): throw error(.refused, reason)
@@ -116,7 +116,7 @@ extension MigrationHandle {
         }
         try await machine?.endLoan()
         let theirs = OwnershipRecord(vmID: read.vmID, owner: source, epoch: request.epoch &+ 1)
-        let returned = try await registry.outrank(read, with: theirs, of: stored.machine)
+        let returned = try await returnOwnership(read, as: theirs)
         setRecord(returned)
         // Under which the memory comes from here on.
         try update { $0.incoming?.epoch = returned.epoch }
@@ -209,6 +209,12 @@ extension MigrationHandle {
                 throw error(.refused, "Cannot discard \(name) because \(node) owns it.")
             }
             try await loseMemory(local, because: reason)
+        }
+    }
+
+    private func returnOwnership(_ current: OwnershipRecord, as theirs: OwnershipRecord) async throws -> OwnershipRecord {
+        try await Requester.$reason.withValue("The migration to \(node) was rolled back.") {
+            try await registry.outrank(current, with: theirs, of: stored.machine)
         }
     }
 

@@ -107,7 +107,11 @@ extension MigrationHandle {
         if let destination = stored.destination, state?.phase == .received, !staysHere {
             if let obstacle = await storage.nfsObstacle(toMigrating: stored.machine) { throw error(.busy, obstacle) }
             let successor = OwnershipRecord(vmID: record.vmID, owner: destination, epoch: record.epoch + 1)
-            if case .written = await registry.handOver(stored.machine, to: successor) {
+            let (machine, reason) = (stored.machine, [stored.order?.reason, "A restart of the node service interrupted this migration."])
+            let write = await Requester.$reason.withValue(reason.compactMap(\.self).joined(separator: " ")) {
+                await registry.handOver(machine, to: successor)
+            }
+            if case .written = write {
                 // The next look finds a record that names the destination.
                 logger.notice("completing a migration that a node service restart interrupted", metadata: ["vm": "\(name)"])
             }

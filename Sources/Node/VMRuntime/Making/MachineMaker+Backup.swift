@@ -18,9 +18,10 @@ extension MachineMaker {
     ///     because a thin disk cannot grow behind the checkpoint relay.
     ///   - target: The VM of an in-place restore. The new VM only holds the disks: it gets a new UUID, no tags, and the target's format.
     func create(
-        _ name: VMName, from found: FoundBackup, volume: String?, isLazy: Bool, isEncrypted: Bool, stagingFor target: VirtualMachine?
+        _ spelled: SpelledName<VMName>, from found: FoundBackup, volume: String?, isLazy: Bool, isEncrypted: Bool,
+        stagingFor target: VirtualMachine?
     ) async throws(APIError) -> VMStatus {
-        let isStaging = target != nil
+        let (name, isStaging) = (spelled.name, target != nil)
         let state = await registry.state
         let others = state?.machines.values.map(\.machine) ?? []
         let stored = state?.knownMachines ?? []
@@ -32,6 +33,7 @@ extension MachineMaker {
                     var definition = known
                     (definition.name, definition.id) = (name, id)
                     if macConflict(of: definition, among: others) != nil { definition = known.copy(named: name, id: id) }
+                    definition.displayName = spelled.displayName ?? definition.displayName
                     if !isStaging { try await self.checkOtherSites(for: &definition, original: known, starts: isLazy) }
                     // Only a copy needs new MAC addresses, also beside a VM at another site.
                     let hasNewAddresses = definition.interfaces.map(\.mac) != known.interfaces.map(\.mac)

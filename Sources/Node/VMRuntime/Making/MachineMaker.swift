@@ -230,8 +230,7 @@ package actor MachineMaker: MachinePart {
                             image, checksum: try originals[disk]?.fileChecksum(on: node), unpackingIn: configuration.directories.state
                         ) { progress.note(unpacked: $0) })
                 } else {
-                    let bytes = try await storedImage(named: image)
-                    source = .raw(bytes, thinByteCount: bytes.byteCount)
+                    source = try await storedImage(named: image)
                 }
             } catch { throw error as? APIError ?? self.error(.invalid, "\(error)") }
             try originals[disk]?.check(source.byteCount, of: image, for: disk, on: node)

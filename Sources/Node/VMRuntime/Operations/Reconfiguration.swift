@@ -27,7 +27,30 @@ package enum Reconfiguration {
         }
     }
 
+    /// Runs the checks of a change. It takes no lock, so the result can be outdated.
+    static func preview(_ vm: isolated some VMHandle, _ request: ChangeMachineRequest) async throws -> DefinitionPreview {
+        let (transaction, wanted, _) = try await prepare(vm, request, isMetadataOnly: false)
+        var result = wanted
+        result.spelledName = request.definition.spelledName
+        let changes = result.differences(from: transaction.original.planned ?? transaction.original.machine.definition)
+        return DefinitionPreview(changes: changes, needsRestart: transaction.change.later != nil)
+    }
+
     private static func carryOut(_ vm: isolated some VMHandle, _ request: ChangeMachineRequest, isMetadataOnly: Bool) async throws {
+        let name = vm.name
+        let (transaction, wanted, consent) = try await prepare(vm, request, isMetadataOnly: isMetadataOnly)
+        if transaction.name != name { try reserve(transaction.name, for: vm) }
+        defer { if transaction.name != name { vm.roster.release(transaction.name) } }
+        let machine = try await allocateSpace(vm, for: wanted, transaction.original.machine)
+        try Task.checkCancellation()
+        // A cancellation must not interrupt the commit or its rollback.
+        try await toItsEnd { try await commit(vm, transaction, machine, consent) }
+    }
+
+    /// Completes and checks the requested definition. It changes nothing.
+    private static func prepare(
+        _ vm: isolated some VMHandle, _ request: ChangeMachineRequest, isMetadataOnly: Bool
+    ) async throws -> (VMTransaction, wanted: VMDefinition, LossConsent) {
         let name = vm.name
         let state = try await vm.registry.loadedState(on: vm.node)
         guard let inLog = state.machines[name] else { throw vm.error(.notFound, "There is no VM \(name). See: apus vm list") }
@@ -47,7 +70,8 @@ package enum Reconfiguration {
         let filtered = await vm.withKnownFilters(
             request.definition.matching(inLog.machine.encryption), existing: (inLog.planned?.interfaces ?? []) + current.interfaces)
         var wanted = try await vm.choosingProcessor(filtered, current: inLog.planned ?? current)
-        wanted.name = name
+        // A rename is a separate command.
+        if wanted.name != name { wanted.spelledName = current.spelledName }
         wanted.resolvePCILayout(current: current, pending: inLog.planned)
         let earlier = [inLog.planned, current].compactMap { $0 }
         wanted = wanted.keepingPlaces(of: current, earlier[0])
@@ -99,14 +123,10 @@ package enum Reconfiguration {
         }
         if let conflict = inLog.savedStateConflict(with: change.now) { throw vm.error(.refused, conflict) }
         let transaction = VMTransaction(
-            of: inLog, change, name: request.definition.name, policy: request.policy, policyRevision: request.policyRevision)
+            of: inLog, change, name: request.definition.name, displayName: request.definition.displayName, policy: request.policy,
+            policyRevision: request.policyRevision)
         do { try transaction.check(in: state) } catch { throw vm.error(.refused, "\(error)") }
-        if transaction.name != name { try reserve(transaction.name, for: vm) }
-        defer { if transaction.name != name { vm.roster.release(transaction.name) } }
-        let machine = try await allocateSpace(vm, for: wanted, inLog.machine)
-        try Task.checkCancellation()
-        // A cancellation must not interrupt the commit or its rollback.
-        try await toItsEnd { try await commit(vm, transaction, machine, consent) }
+        return (transaction, wanted, consent)
     }
 
     private static func requireFreeMemory(_ vm: isolated some VMHandle, _ neededMiB: Int) async throws(APIError) {

@@ -60,6 +60,7 @@ package enum Snapshots {
             try await makeRoomForSnapshot(vm, machine)
             try await mark(vm, request.name)
             var details = SnapshotDetails(description: request.description?.isEmpty == true ? nil : request.description)
+            details.displayName = request.displayName
             do {
                 if request.includesMemory == true {
                     details.memory = try await takeWithMemory(vm, request.name)
@@ -86,9 +87,11 @@ package enum Snapshots {
 
     private static func checkDetails(_ vm: isolated some VMHandle, of request: SnapshotRequest) async throws(APIError) {
         let hasMemory = request.includesMemory == true
-        guard hasMemory || request.description != nil else { return }
+        guard hasMemory || request.description != nil || request.displayName != nil else { return }
         let entry = try await vm.entryForPowerChange()
-        if let problem = entry.snapshotProblem(description: request.description, hasMemory: hasMemory) { throw vm.error(.invalid, problem) }
+        if let problem = entry.snapshotProblem(description: request.description, hasMemory: hasMemory, displayName: request.displayName) {
+            throw vm.error(.invalid, problem)
+        }
         if hasMemory, vm.local?.machine.definition.canBeSaved == false {
             throw vm.error(.refused, VMDefinition.passthroughRefusal(of: vm.name, "save its memory") + " Take the snapshot without memory.")
         }
@@ -232,6 +235,7 @@ package enum Snapshots {
             guard let details = details?[snapshot.name.rawValue] else { return snapshot }
             var snapshot = snapshot
             (snapshot.description, snapshot.memoryByteCount) = (details.description, details.memory?.byteCount)
+            snapshot.displayName = details.displayName
             let reverted = definition.withHotAdded(details.memory?.hotAdded)
             if let changed = details.memory?.changedHardware(in: reverted), !changed.isEmpty { snapshot.changedHardware = changed }
             return snapshot
@@ -245,8 +249,9 @@ package enum Snapshots {
             found[disk] = try await vm.storage.openImage(of: disk, in: machine).snapshots()
         }
         return found.flatMap { disk, snapshots in
-            snapshots.compactMap { snapshot in
-                (try? SnapshotName(snapshot.name)).map { SnapshotPiece(disk: disk, snapshot: $0, takenAt: snapshot.takenAt) }
+            // The internal snapshots of Apus have names that are no identifiers.
+            snapshots.filter { (try? SnapshotName($0.name))?.rawValue == $0.name }.map { snapshot in
+                SnapshotPiece(disk: disk, snapshot: SnapshotName(unchecked: snapshot.name), takenAt: snapshot.takenAt)
             }
         }
     }

@@ -359,7 +359,11 @@ actor ClusterFollower: MachinePart {
             let problem = storage.path(of: disk.disk).status?.problem
             var volumes = silentVolumes
             guard let note = volumes.news(disk, problem: problem, of: id, in: state, at: .now) else { continue }
-            if case .applied = await registry.order(.noteEvent(note: note)) { silentVolumes = volumes }
+            switch await registry.order(.noteEvent(note: note)) {
+            // While the storage stalls, the log can apply a note after its deadline. A retry would record it again.
+            case .applied, .unknown: silentVolumes = volumes
+            case .rejected, .notTaken: break
+            }
         }
     }
 }

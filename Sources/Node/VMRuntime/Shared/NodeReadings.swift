@@ -57,6 +57,7 @@ extension MachinePart {
                 name: address.name, address: address.cluster, facts: facts, problem: problem,
                 isCoordinator: address.name == peers.coordinator)
             status.state = address.name == node && gate.isIsolated ? .isolated : state?.node(named: address.name)?.state
+            status.ageSeconds = facts == nil ? peers.silentSeconds(of: address.name) : nil
             return status
         }
     }
@@ -120,7 +121,11 @@ extension MachinePart {
             status.note = "\(status.owner.map { "\($0)" } ?? "The owner node") does not respond."
             byName[name] = status
         }
-        return byName.values.map { $0.with(state) }.sorted { $0.machine.name < $1.machine.name }
+        return byName.values.map { status in
+            var status = status.with(state)
+            if status.state == .unknown { status.ageSeconds = status.owner.flatMap(peers.silentSeconds) }
+            return status
+        }.sorted { $0.machine.name < $1.machine.name }
     }
 
     /// The status of a VM if this node owns or receives it.
@@ -154,6 +159,8 @@ extension VMStatus {
                 status.note = "No node can start the VM. The cluster keeps trying. \(problem)"
             }
         }
+        status.space = machine.space()
+        status.startedAt = processID == nil ? nil : inLog?.startedAt?.date
         status.namedAt = inLog?.naming?.time.date
         if processID == nil { status.generationID = inLog?.generationIDAtStart }
         status.backedUpAt = inLog?.backups?.values.compactMap(\.madeAt).max()?.date

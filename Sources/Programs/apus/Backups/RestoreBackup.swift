@@ -73,8 +73,9 @@ struct RestoreBackup: LossAcceptingCommand {
               apus backup restore dc1 --files 'C:\\Users\\anna' --to /root/anna
             """)
     @OptionGroup var backup: BackupChoice
-    @Option(name: .customLong("as"), help: "Restore the VM under this name. (default: the original name)", transform: VMName.parse) var new:
-        VMName?
+    @Option(
+        name: .customLong("as"), help: "Restore the VM under this name. (default: the original name)", transform: SpelledName<VMName>.parse)
+    var new: SpelledName<VMName>?
     @Option(
         help: ArgumentHelp(
             "The volume for the disks. (default: the one with the most free space; with --in-place, the current one)", valueName: "label"))
@@ -108,11 +109,11 @@ struct RestoreBackup: LossAcceptingCommand {
 
     func run(asking client: NodeClient) async throws {
         if inPlace { return try await restoreInPlace(client) }
-        let name = new ?? backup.machine
+        let name = new?.name ?? backup.machine
         let selected = try await backup.select(asking: client, restoringAs: to == nil ? name : nil)
         if let to { return try await copyFiles(of: selected, to: try connection.pathOnNode(to), client) }
         var choice = RestoreBackupRequest(machine: selected.machine, name: name, volume: volume, start: !stopped)
-        choice.id = selected.id
+        (choice.id, choice.displayName) = (selected.id, new?.displayName)
         choice.isEncrypted = encrypted ? true : nil
         let request = choice
         if detach.isSet { return try show(detached: await client.start(Endpoints.restoreBackup, body: request)) }
@@ -121,7 +122,7 @@ struct RestoreBackup: LossAcceptingCommand {
         }
         try show(status) {
             stopped
-                ? "\(name) was restored. \(status.nextStep)"
+                ? "\(status.machine.definition.spelledName) was restored. \(status.nextStep)"
                 : "\(name) is running on \(status.owner?.rawValue ?? "-"). Its disks are being restored in the background. "
                     + "To see the progress, run: apus vm show \(name)"
         }

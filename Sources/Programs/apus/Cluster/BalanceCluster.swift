@@ -38,6 +38,6 @@ struct BalanceCluster: RemoteCommand {
             if let record = last.record { Console.progress(record.message + "\n") }
             hasFailed = hasFailed || last.record?.outcome != .completed
         }
-        if hasFailed { throw ExitCode(1) }
+        if hasFailed { throw CommandFailure(exitCode: 1) }
     }
 }

@@ -289,9 +289,9 @@ enum ClusterText {
     }
 
     private static func warnings(_ report: ClusterStatusReport) -> String {
-        let lines =
-            ProtectionText.lines(report.protection?.problems ?? [])
-            + (report.otherWarnings ?? report.warnings).map { "Warning: \($0)" }
+        // Without quorum, the protection report lacks the warnings.
+        let others = report.otherWarnings == nil ? report.warnings.map { "Warning: \($0)" } : []
+        let lines = ProtectionText.lines(report.protection?.problems ?? []) + ProtectionText.notices(of: report.protection) + others
         return lines.isEmpty ? "" : "\n\n" + lines.joined(separator: "\n")
     }
 }

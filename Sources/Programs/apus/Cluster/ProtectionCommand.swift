@@ -51,17 +51,18 @@ enum ProtectionText {
         }
     }
 
+    static func notices(of report: ProtectionReport?) -> [String] { (report?.notices ?? []).map { line($0, label: "Notice") } }
+
     private static func line(_ problem: ProtectionProblem, label: String) -> String {
         let id = problem.canAcknowledge == true ? problem.id.map { "[\($0)]" } : nil
         return ["\(label):", problem.message, problem.remedy, id ?? ""].filter { !$0.isEmpty }.joined(separator: " ")
     }
 
     static func report(_ report: ProtectionReport, listsVMs: Bool, now: Date) -> String {
-        let notices = (report.notices ?? []).map { line($0, label: "Notice") }
         let acknowledged = (report.acknowledgments ?? []).map {
             "Acknowledged: \($0.message) [\($0.id)]\n  \($0.user), \(age(now.timeIntervalSince($0.acknowledgedAt.date))) ago: \($0.reason)"
         }
-        var sections = [([verdict(report)] + lines(report.problems) + notices + acknowledged).joined(separator: "\n")]
+        var sections = [([verdict(report)] + lines(report.problems) + notices(of: report) + acknowledged).joined(separator: "\n")]
         var impacts = Table("FAILURE OF", "RESULT")
         for impact in report.nodes + [report.witness].compactMap(\.self) { impacts.add(impact.node?.rawValue ?? "witness", impact.summary) }
         sections.append(impacts.text(none: ""))

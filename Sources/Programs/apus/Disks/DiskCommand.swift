@@ -51,18 +51,33 @@ struct DiskCommand: AsyncParsableCommand {
             try show(disks) { Self.text(disks) + (extents ? "\n\n" + Self.extentText(disks) : "") }
         }
 
+        /// Says whether the values of a disk are outdated, and whether its volume is overcommitted.
+        static func remarks(about disk: SharedDiskStatus) -> [String] {
+            let outdated = disk.ageSeconds.map { "\(label(disk)) does not respond. Its values are at least \($0) s old." }
+            let overcommitted = disk.provisionedByteCount.flatMap { provisioned in
+                provisioned <= disk.byteCount
+                    ? nil
+                    : "\(label(disk)) is overcommitted: \(Units.bytes(provisioned)) are provisioned on \(Units.bytes(disk.byteCount)). "
+                        + "A VM pauses when its thin disk cannot grow."
+            }
+            return [outdated, overcommitted].compactMap(\.self)
+        }
+
         static func text(_ disks: [SharedDiskStatus]) -> String {
-            var table = Table(">LUN", "DISK", ">SIZE", "CONTENT", ">FREE", "PRODUCT", "SERIAL")
+            var table = Table(">LUN", "DISK", ">SIZE", "CONTENT", ">FREE", ">ALLOCATED", ">PROVISIONED", "PRODUCT", "SERIAL")
             for disk in disks {
                 table.add(
                     disk.backend == nil ? String(disk.lun) : nil, disk.id.rawValue, disk.byteCount == 0 ? nil : Units.bytes(disk.byteCount),
                     content(disk.content) + (state(disk).map { " (\($0))" } ?? ""),
-                    disk.freeByteCount.map(Units.bytes), disk.backend?.description ?? "\(disk.vendor) \(disk.product)",
+                    disk.freeByteCount.map(Units.bytes), disk.allocatedByteCount.map(Units.bytes),
+                    disk.provisionedByteCount.map(Units.bytes),
+                    disk.backend?.description ?? "\(disk.vendor) \(disk.product)",
                     disk.backend == nil ? disk.serial : nil)
             }
             var text = table.text(
                 none: "No shared disk is visible. Check the SAN settings in "
                     + "/etc/apus/node.yaml, or run: apus disk add local PATH --label LABEL")
+            text += disks.flatMap(remarks).map { "\n\n" + $0 }.joined()
             for disk in disks where disk.freeByteCount != nil && disk.volumeState != .unused {
                 guard let grown = disk.grownByteCount else { continue }
                 text +=

@@ -48,12 +48,15 @@ struct ShowDisk: RemoteCommand {
         let fields: KeyValuePairs<String, String?> = [
             "Disk:     ": disk.id.rawValue, "Content:  ": DiskCommand.List.content(disk.content), "State:    ": disk.volumeState?.rawValue,
             "Size:     ": disk.byteCount == 0 ? nil : Units.bytes(disk.byteCount), "Free:     ": disk.freeByteCount.map(Units.bytes),
+            "Usage:    ": disk.allocatedByteCount.map {
+                "\(Units.bytes($0)) allocated, \(Units.bytes(disk.provisionedByteCount ?? $0)) provisioned"
+            },
             "Backend:  ": disk.backend?.description ?? "LUN \(disk.lun), \(disk.vendor) \(disk.product)",
             "Monitors: ": disk.backend?.monitors?.joined(separator: " "), "User:     ": disk.backend?.user,
             "Owner:    ": disk.owner.map { $0.isReleased == true ? "none, released by \($0)" : "\($0)" },
             "Policy:   ": disk.requiresEncryption ? "encryption required" : nil,
         ]
-        let lines = fields.compactMap { name, value in value.map { name + $0 } }
+        let lines = fields.compactMap { name, value in value.map { name + $0 } } + DiskCommand.List.remarks(about: disk)
         try show(disk) { lines.joined(separator: "\n") + (disk.byteCount == 0 ? "" : "\n\n" + DiskCommand.List.extentText([disk])) }
     }
 }

@@ -43,7 +43,9 @@ extension [FirewallRule] {
     /// Removes rules, each specified by its text or by its position before the first removal.
     mutating func remove(_ selectors: [String]) throws {
         let indices = try selectors.map { selector in
-            let index = try Int(selector).map { Swift.max($0, 0) - 1 } ?? firstIndex(of: FirewallRule.parse(selector))
+            let rule = Int(selector) == nil ? try FirewallRule.parse(selector) : nil
+            // The comment can be omitted.
+            let index = Int(selector).map { Swift.max($0, 0) - 1 } ?? firstIndex { $0 == rule || $0.uncommented == rule }
             guard let index, self.indices.contains(index) else {
                 throw CommandFailure(message: "There is no rule \"\(selector)\". Specify the text or the position of an existing rule.")
             }

@@ -30,10 +30,11 @@ struct ImageCommand: AsyncParsableCommand {
         }
 
         static func text(_ images: [ImageStatus]) -> String {
-            var table = Table("NAME", ">SIZE", "VOLUME", "ADDED", "USED BY", "SHA-256", "NOTE")
+            var table = Table("NAME", ">SIZE", ">ALLOCATED", "VOLUME", "ADDED", "USED BY", "SHA-256", "NOTE")
             for image in images {
                 table.add(
-                    image.name.rawValue, Units.bytes(image.byteCount), image.volume, Units.time(image.addedAt),
+                    image.displayName?.description ?? image.name.rawValue, Units.bytes(image.byteCount),
+                    image.allocatedByteCount.map(Units.bytes), image.volume, Units.time(image.addedAt),
                     image.usedBy.map(\.rawValue).joined(separator: ", "), image.digest.map { String($0.prefix(16)) }, image.note)
             }
             return table.text(none: "There are no images. Add one with: apus image add FILE")
@@ -60,7 +61,8 @@ struct ImageCommand: AsyncParsableCommand {
             completion: .file())
         var file: String
         @Flag(help: "Upload a local file to the node. To resume an interrupted upload, run the same command again.") var upload = false
-        @Option(help: "The name of the image. (default: derived from the file name)", transform: ImageName.parse) var name: ImageName?
+        @Option(help: "The name of the image. (default: derived from the file name)", transform: SpelledName<ImageName>.parse)
+        var name: SpelledName<ImageName>?
         @Option(help: ArgumentHelp("The volume for the image. (default: the volume with the most free space)", valueName: "label"))
         var volume: String?
         @OptionGroup var detach: DetachOption
@@ -108,27 +110,30 @@ struct ImageCommand: AsyncParsableCommand {
             return upload.path
         }
 
-        private func add(_ path: String, named name: ImageName, asking client: NodeClient) async throws {
-            let request = AddImageRequest(name: name, path: path, volume: volume)
+        private func add(_ path: String, named spelled: SpelledName<ImageName>, asking client: NodeClient) async throws {
+            let name = spelled.name
+            var request = AddImageRequest(name: name, path: path, volume: volume)
+            request.displayName = spelled.displayName
             if detach.isSet { return try show(detached: await client.start(Endpoints.addImage, body: request)) }
             @Sendable func note() async throws -> String? {
                 try await client.waiting(.seconds(5)).images().first { $0.name == name }?.note
             }
             let farewell = "The image \(name) is still being added in the background. To see the progress, run: apus image list"
-            let image = try await OrderProgress.showing(note, farewell: farewell) {
+            let image = try await OrderProgress.showing(note, farewell: farewell) { [request] in
                 try await client.call(Endpoints.addImage, body: request)
             }
-            try show(image) { "\(name) was added: \(Units.bytes(image.byteCount)), SHA-256 \(image.digest ?? "unknown")" }
+            try show(image) { "\(spelled) was added: \(Units.bytes(image.byteCount)), SHA-256 \(image.digest ?? "unknown")" }
         }
 
-        /// `debian-12.8.0-amd64-netinst.iso` is called `debian-12-8-0-amd64-netinst`.
-        static func name(of file: String) throws -> ImageName {
-            var name = URL(fileURLWithPath: file).lastPathComponent.lowercased()
-            let endings = [".gz", ".xz", ".zst", ".bz2", ".iso", ".img", ".raw", ".qcow2", ".vmdk", ".vhd", ".vhdx", ".vdi", ".qed"]
-            while let ending = endings.first(where: { name.hasSuffix($0) }) { name.removeLast(ending.count) }
-            let words = name.split { !$0.isASCII || !($0.isLetter || $0.isNumber) }.joined(separator: "-")
-            let short = words.prefix(LibraryImage.maximumNameLength).split(separator: "-").joined(separator: "-")
-            do { return try ImageName(short) } catch {
+        /// The extensions of image files.
+        static let endings = [".gz", ".xz", ".zst", ".bz2", ".iso", ".img", ".raw", ".qcow2", ".vmdk", ".vhd", ".vhdx", ".vdi", ".qed"]
+
+        /// `debian-12.8.0-amd64-netinst.iso` gets the identifier `debian-12-8-0-amd64-netinst`, and keeps its spelling.
+        static func name(of file: String) throws -> SpelledName<ImageName> {
+            var stem = URL(fileURLWithPath: file).lastPathComponent
+            while let ending = endings.first(where: { stem.lowercased().hasSuffix($0) }) { stem.removeLast(ending.count) }
+            let words = stem.lowercased().split { !$0.isASCII || !($0.isLetter || $0.isNumber) }.joined(separator: "-")
+            do { return SpelledName(try ImageName(words), as: DisplayName(stem)) } catch {
                 throw ValidationError("Cannot derive an image name from \(file). Specify one with --name.")
             }
         }

@@ -122,7 +122,7 @@ struct LabUp: AsyncParsableCommand {
         }
         for built in labs {
             let label = built.description.site.map { "\($0.rawValue): " } ?? ""
-            if kind != .bare { try await built.makeConsoleUser() }
+            if kind != .bare { try await built.makeConsoleUser(onAllNodes: kind == .unjoined) }
             if kind == .cluster { try await form(built) { progress(label + $0) } }
         }
         if json {

@@ -19,7 +19,8 @@ struct CloneMachine: RemoteCommand {
               apus vm clone web web-test
             """)
     @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
-    @Argument(help: "The name of the clone.", transform: VMName.parse) var new: VMName
+    @Argument(help: ArgumentHelp("The name of the clone.", valueName: "new"), transform: SpelledName<VMName>.parse)
+    var clone: SpelledName<VMName>
     @Option(help: ArgumentHelp("The volume for the disks. (default: the volume with the most free space)", valueName: "label"))
     var volume: String?
     @OptionGroup var detach: DetachOption
@@ -29,7 +30,9 @@ struct CloneMachine: RemoteCommand {
         let source = try await client.machine(name)
         Console.warn(aboutSuspending: source)
         let original = source.machine.definition
-        let definition = original.copy(named: new)
+        let new = clone.name
+        var definition = original.copy(named: new)
+        definition.displayName = clone.displayName
         let request = CreateMachineRequest(definition: definition, volume: volume, copyOf: name, startsOnBestNode: true)
         if detach.isSet { return try show(detached: await client.start(Endpoints.createMachine, body: request)) }
         let status = try await CreateMachine.showingProgress(of: new, asking: client) { try await client.createMachine(request) }
@@ -41,7 +44,7 @@ struct CloneMachine: RemoteCommand {
         let filterNotes = filtered.map {
             " Adapter \($0) keeps its IP filter. Allow an address with `apus vm set \(new) addresses.\($0)=IP`."
         }
-        try show(status) { "\(name) was cloned to \(new).\(note)\(filterNotes.joined()) Start it with: apus vm start \(new)" }
+        try show(status) { "\(name) was cloned to \(clone).\(note)\(filterNotes.joined()) Start it with: apus vm start \(new)" }
     }
 }
 
@@ -61,17 +64,20 @@ struct RestoreMachine: RemoteCommand {
               apus vm restore web --as web-old
             """)
     @Argument(help: "The name or UUID of the deleted VM.") var machine: String
-    @Option(name: [.customLong("as"), .customLong("name")], help: "Restore the VM under this name.", transform: VMName.parse) var name:
-        VMName?
+    @Option(name: [.customLong("as"), .customLong("name")], help: "Restore the VM under this name.", transform: SpelledName<VMName>.parse)
+    var name: SpelledName<VMName>?
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         let deleted = try await client.call(Endpoints.deletedMachines)
-        guard let found = deleted.first(where: { $0.definition.name.rawValue == machine || $0.definition.id == UUID(uuidString: machine) })
+        let typed = try VMName.parse(machine)
+        guard let found = deleted.first(where: { $0.definition.name == typed || $0.definition.id == UUID(uuidString: machine) })
         else {
             throw CommandFailure(message: "There is no deleted VM \(machine) that can be restored. See: apus vm list --deleted")
         }
-        let status = try await client.call(Endpoints.restoreMachine, found.definition.id, body: RestoreMachineRequest(name: name))
+        var request = RestoreMachineRequest(name: name?.name)
+        request.displayName = name?.displayName
+        let status = try await client.call(Endpoints.restoreMachine, found.definition.id, body: request)
         let formerAddresses = found.definition.interfaces.map(\.mac)
         let changed = status.machine.definition.interfaces.filter { !formerAddresses.contains($0.mac) }
         let note = changed.map { " Network adapter \($0.name) has the new MAC address \($0.mac)." }.joined()

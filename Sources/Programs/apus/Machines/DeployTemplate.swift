@@ -20,7 +20,8 @@ struct DeployTemplate: RemoteCommand {
               apus vm deploy debian db app --ssh-key db=anna.pub --ssh-key app=ben.pub
             """)
     @Argument(help: "The name of the template.", completion: Completions.machines, transform: VMName.parse) var template: VMName
-    @Argument(help: "The names of the new VMs, which are also their host names.", transform: VMName.parse) var names: [VMName]
+    @Argument(help: "The names of the new VMs, which are also their host names.", transform: SpelledName<VMName>.parse)
+    var names: [SpelledName<VMName>]
     @Option(help: "Create this many numbered VMs. The name web gives web1, web2, and web04 gives web04, web05.") var count: Int?
     @Option(
         help: ArgumentHelp(
@@ -81,8 +82,10 @@ struct DeployTemplate: RemoteCommand {
     }
 
     private func makeRequest() throws -> DeployRequest {
-        let all = try count.map { try DeployedVM.names(from: names[0], count: $0) } ?? names
+        let spelled = try count.map { try DeployedVM.names(from: names[0], count: $0) } ?? names
+        let all = spelled.map(\.name)
         var vms = all.map { DeployedVM(name: $0) }
+        for index in vms.indices { vms[index].displayName = spelled[index].displayName }
         for word in ip {
             let (selected, text) = try Self.select(word, among: all)
             guard text.lowercased() != "dhcp" else { continue }

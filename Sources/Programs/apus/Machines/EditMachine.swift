@@ -77,18 +77,21 @@ struct RenameMachine: RemoteCommand {
     static let configuration = CommandConfiguration(
         commandName: "rename", abstract: "Rename a stopped VM.",
         discussion: """
-            EXAMPLE
+            A change of only the spelling, such as the letter case, also works while the VM runs.
+
+            EXAMPLES
               apus vm rename web web-old
+              apus vm rename win11-pc01 WIN11-PC01
             """)
     @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
-    @Argument(help: "The new name.", transform: VMName.parse) var new: VMName
+    @Argument(help: "The new name.", transform: SpelledName<VMName>.parse) var new: SpelledName<VMName>
     @OptionGroup var connection: ConnectionOptions
 
     func run(asking client: NodeClient) async throws {
         let before = try await client.machine(name)
         var definition = before.planned ?? before.machine.definition
         let basis = definition
-        definition.name = new
+        definition.spelledName = new
         let after = try await client.changeMachine(name, ChangeMachineRequest(definition: definition, basis: basis))
         try show(after) { "\(name) was renamed to \(new)." }
     }

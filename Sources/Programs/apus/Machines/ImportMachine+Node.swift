@@ -44,7 +44,7 @@ extension ImportMachine {
 
     private func isRepeated(_ status: ImportStatus, by request: ImportRequest) -> Bool {
         guard !dryRun, !status.phase.isFinal, status.phase != .canceling else { return false }
-        return status.source == request.source && status.isWarm == warm && (name == nil || name == status.name)
+        return status.source == request.source && status.isWarm == warm && (name == nil || name?.name == status.name)
     }
 
     private func preview(_ request: ImportRequest, on host: SourceHost?, asking client: NodeClient) async throws -> ImportPreview {

@@ -38,7 +38,7 @@ struct ImportMachine: LossAcceptingCommand {
     @Flag(help: "Queue the import on the node, and do not wait for it. See: apus import list") var detach = false
     @Option(help: ArgumentHelp("With ssh://, trust the host key with this SHA256 fingerprint.", valueName: "fingerprint"))
     var hostKey: String?
-    @Option(help: "The name of the new VM.", transform: VMName.parse) var name: VMName?
+    @Option(help: "The name of the new VM.", transform: SpelledName<VMName>.parse) var name: SpelledName<VMName>?
     @Option(help: ArgumentHelp("The memory size, such as 4GiB.", valueName: "size"), transform: parseMemory) var memory: Int?
     @Option(help: ArgumentHelp("The number of vCPUs.", valueName: "number")) var vcpus: Int?
     @Option(help: "The firmware that the guest was installed with.") var firmware: ImportFirmware?
@@ -200,7 +200,8 @@ struct ImportMachine: LossAcceptingCommand {
     /// The options that apply to every kind of import.
     func request(source: String) -> ImportRequest {
         var request = ImportRequest(source: source)
-        (request.isWarm, request.name, request.memoryMiB, request.vcpus) = (warm, name, memory, vcpus)
+        (request.isWarm, request.name, request.memoryMiB, request.vcpus) = (warm, name?.name, memory, vcpus)
+        request.displayName = name?.displayName
         (request.firmware, request.diskBus, request.adapterModel) = (firmware, diskBus, adapterModel)
         (request.secureBoot, request.tpm, request.isThin) = (secureBoot, tpm, thin ? true : nil)
         (request.bridges, request.volume, request.isEncrypted) = ([:], volume, encrypted ? true : nil)

@@ -35,7 +35,7 @@ struct PurgeMachines: RemoteCommand {
     }
 
     private static func find(_ text: String, among deleted: [VMDefinition]) throws -> VMDefinition {
-        let matches = deleted.filter { $0.name.rawValue == text || $0.id == UUID(uuidString: text) }
+        let matches = deleted.filter { $0.name == (try? VMName(text)) || $0.id == UUID(uuidString: text) }
         guard let first = matches.first else {
             throw CommandFailure(message: "There is no deleted VM \(text). No VM was purged. See: apus vm list --deleted")
         }

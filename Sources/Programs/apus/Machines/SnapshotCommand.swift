@@ -55,7 +55,8 @@ struct SnapshotCommand: AsyncParsableCommand {
                 var table = Table("NAME", "TAKEN", "DISKS", ">MEMORY", "DESCRIPTION")
                 for snapshot in snapshots {
                     table.add(
-                        snapshot.name.rawValue, Units.time(snapshot.takenAt), snapshot.disks?.joined(separator: ", "),
+                        snapshot.displayName?.description ?? snapshot.name.rawValue, Units.time(snapshot.takenAt),
+                        snapshot.disks?.joined(separator: ", "),
                         snapshot.memoryByteCount.map { Units.bytes($0) }, snapshot.description)
                 }
                 return table.text(none: "\(name) has no snapshots.")
@@ -72,7 +73,7 @@ struct SnapshotCommand: AsyncParsableCommand {
                   apus vm snapshot create web signed-in --memory --description "Before the schema change"
                 """)
         @Argument(help: "The name of the VM.", completion: Completions.machines, transform: VMName.parse) var name: VMName
-        @Argument(help: "The name of the new snapshot.", transform: SnapshotName.parse) var snapshot: SnapshotName
+        @Argument(help: "The name of the new snapshot.", transform: SpelledName<SnapshotName>.parse) var snapshot: SpelledName<SnapshotName>
         @Flag(help: "Include the memory. The guest is paused while it is written.") var memory = false
         @Option(help: ArgumentHelp("Describe the snapshot in one line.", valueName: "text")) var description: String?
         @OptionGroup var pause: PauseOption
@@ -81,12 +82,13 @@ struct SnapshotCommand: AsyncParsableCommand {
 
         func run(asking client: NodeClient) async throws {
             guard try await pause.report(for: name, in: self, asking: client) else { return }
-            let request = SnapshotRequest(name: snapshot, description: description, includesMemory: memory ? true : nil)
+            var request = SnapshotRequest(name: snapshot.name, description: description, includesMemory: memory ? true : nil)
+            request.displayName = snapshot.displayName
             if detach.isSet { return try show(detached: await client.start(Endpoints.takeSnapshot, name, body: request)) }
-            let taken = try await OrderProgress.showing(name, on: client) {
+            let taken = try await OrderProgress.showing(name, on: client) { [request] in
                 try await client.call(Endpoints.takeSnapshot, name, body: request)
             }
-            try show(taken) { "The snapshot \(taken.name) of \(name) was created." }
+            try show(taken) { "The snapshot \(snapshot) of \(name) was created." }
         }
     }
 

@@ -72,18 +72,23 @@ struct VMCommand: AsyncParsableCommand {
         }
 
         static func text(_ machines: [VMStatus]) -> String {
-            var table = Table("NAME", "STATE", "NODE", ">MEMORY", ">VCPUS", ">DISKS", "TAGS", "ADDRESS", "NOTE")
+            var table = Table("NAME", "STATE", "NODE", ">MEMORY", ">VCPUS", ">DISKS", ">ALLOCATED", "TAGS", "ADDRESS", "NOTE")
             for status in machines {
                 let definition = status.machine.definition
                 table.add(
-                    status.machine.name.rawValue, status.displayState, status.owner?.rawValue,
+                    definition.spelledName.description, status.displayState, status.owner?.rawValue,
                     Units.mebibytes(definition.memoryMiB), String(definition.vcpus),
-                    Units.bytes(definition.disks.reduce(0) { $0.addingReportingOverflow($1.byteCount).partialValue }), tags(of: definition),
+                    Units.bytes(definition.disks.reduce(0) { $0.addingReportingOverflow($1.byteCount).partialValue }),
+                    status.space.map { Units.bytes($0.allocatedByteCount) }, tags(of: definition),
                     status.guest?.addresses(of: definition).first?.addressText,
-                    status.note ?? status.pendingRequestSummary ?? status.replication.map(ReplicaText.role)
+                    note(of: status) ?? status.pendingRequestSummary ?? status.replication.map(ReplicaText.role)
                         ?? (status.qemu?.isOutdated == true ? "QEMU is outdated." : nil))
             }
             return table.text(none: "There are no VMs. Create one with: apus vm create FILE")
+        }
+
+        static func note(of status: VMStatus) -> String? {
+            status.note.map { note in note + (status.ageSeconds.map { " Its state has been unknown for at least \($0) s." } ?? "") }
         }
 
         static func tags(of definition: VMDefinition) -> String? { definition.tags?.map(\.rawValue).joined(separator: ",") }
@@ -125,12 +130,14 @@ struct VMCommand: AsyncParsableCommand {
         ) -> String {
             let definition = status.machine.definition
             var pairs: [(String, String?)] = [
-                ("Name", definition.name.rawValue),
+                ("Name", definition.spelledName.description),
+                ("Identifier", definition.displayName.map { _ in definition.name.rawValue }),
                 ("Description", definition.description?.trimmingCharacters(in: .whitespacesAndNewlines)),
                 ("Tags", List.tags(of: definition)),
                 ("State", status.displayState),
                 ("Saved", status.savedAt.map { Units.time($0) }),
-                ("Note", status.note),
+                ("Started", status.startedAt.map { Units.time($0) }),
+                ("Note", List.note(of: status)),
                 ("Replication", status.replication.map(ReplicaText.role)),
                 ("Site failover", status.uncommittedFailover.map(ReplicaText.state)),
                 ("Node", status.owner?.rawValue ?? "none"),
@@ -165,10 +172,15 @@ struct VMCommand: AsyncParsableCommand {
                 ("Display", definition.vnc ? "VNC" : "none"),
                 ("After a crash", definition.onCrash == .restart ? "restart" : "stay stopped"),
                 ("Backup freeze", definition.freezesForBackup == false ? "off" : nil),
+                ("Needs backup", definition.needsBackup == false ? "no" : nil),
                 ("Ready", readiness.map { "\($0.state == .ready ? "yes" : "no"). \($0.detail)" }),
                 ("Policy", status.policy.map { PolicyText.settings(of: $0).joined(separator: " ") }),
             ]
             pairs += protection
+            if let space = status.space, space.provisionedByteCount > 0 {
+                pairs.append(
+                    ("Space", "\(Units.bytes(space.provisionedByteCount)) provisioned, \(Units.bytes(space.allocatedByteCount)) allocated"))
+            }
             for disk in definition.disks {
                 let place = status.machine.extents[disk.name].map { " on \($0.disk) at \(Units.bytes($0.byteOffset))" } ?? ""
                 let room = status.machine.room(of: disk.name)

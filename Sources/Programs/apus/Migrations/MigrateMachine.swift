@@ -70,6 +70,7 @@ struct MigrateMachine: LossAcceptingCommand {
     @Flag(help: "Cancel the migration of this VM.") var cancel = false
     @Flag(help: "Start the migration without waiting for it to complete.") var detach = false
     @OptionGroup var losses: AcceptLossOption
+    @Option(help: ArgumentHelp("Record why you migrate the VM in the event log.", valueName: "text")) var reason: String?
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
@@ -98,11 +99,14 @@ struct MigrateMachine: LossAcceptingCommand {
             let status = try await client.cancelMigration(of: name)
             return try show(status) { status.record?.message ?? "The migration of \(name) is being canceled." }
         }
-        if let site = destination?.site { return try await move(to: site, with: client) }
+        if let site = destination?.site {
+            guard reason == nil else { throw ValidationError("--reason applies only to a migration within the cluster.") }
+            return try await move(to: site, with: client)
+        }
         let destination = try await selectDestination(with: client)
         var order = MigrationOrder(
             vm: name, destination: destination, kind: quick ? .quick : .live, bandwidthBitsPerSecond: bandwidth,
-            autoConverge: !noAutoConverge, postCopy: postCopy)
+            autoConverge: !noAutoConverge, postCopy: postCopy, reason: reason)
         if let limit = maxDowntime { order.maxBlackoutMilliseconds = limit }
         order.compression = compression
         if plan { return try await showPlan(client.planMigration(order)) }

@@ -42,7 +42,7 @@ struct LoadCommand: RemoteCommand {
 
     /// The identifier of a machine or volume; a node is called by its name.
     private func subject(_ name: String, asking client: NodeClient) async throws -> String {
-        if let machine = try await client.machines().first(where: { $0.machine.name.rawValue == name }) {
+        if let machine = try await client.machines().first(where: { $0.machine.name == (try? VMName(name)) }) {
             return machine.machine.definition.id.uuidString
         }
         if try await client.nodes().contains(where: { $0.name.rawValue == name }) { return name }

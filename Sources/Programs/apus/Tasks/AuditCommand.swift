@@ -13,9 +13,11 @@ struct AuditCommand: RemoteCommand {
             EXAMPLES
               apus audit
               apus audit anna web1 --limit 200
+              apus audit --by anna --object web1 --since "yesterday 18:00"
             """)
     @Argument(help: "Show only records that contain all of these words.") var words: [String] = []
     @Option(help: ArgumentHelp("The maximum number of records to show.", valueName: "number")) var limit = 50
+    @OptionGroup var filter: LogFilterOptions
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
@@ -25,7 +27,9 @@ struct AuditCommand: RemoteCommand {
     }
 
     func run(asking client: NodeClient) async throws {
-        let report = try await client.call(Endpoints.auditLog, body: AuditQuery(text: words.joined(separator: " "), limit: limit))
+        var query = AuditQuery(text: words.joined(separator: " "), limit: limit)
+        (query.since, query.until, query.object, query.user) = (filter.since, filter.until, filter.object, filter.user)
+        let report = try await client.call(Endpoints.auditLog, body: query)
         Console.warn(report.warnings)
         try show(report) {
             var table = Table("TIME", "USER", "ADDRESS", "NODE", "RESULT", "REQUEST", "ACTION", "OBJECT")

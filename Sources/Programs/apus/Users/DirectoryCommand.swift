@@ -157,7 +157,7 @@ struct TestDirectory: RemoteCommand {
             return lines.joined(separator: "\n")
         }
         let hasProblem = (report.servers + report.groups).contains { $0.problem != nil }
-        if hasProblem || user != nil && report.user?.role == nil { throw ExitCode.failure }
+        if hasProblem || user != nil && (report.user?.role == nil || report.user?.warnings != nil) { throw CommandFailure(exitCode: 1) }
     }
 }
 

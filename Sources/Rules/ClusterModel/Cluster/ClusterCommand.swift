@@ -86,7 +86,7 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     /// Refused unless `epoch` is the machine's: whoever deletes it owned it when it said so.
     case removeMachine(machine: VMName, epoch: UInt64)
     case startMachine(machine: VMName)
-    case stopMachine(machine: VMName)
+    case stopMachine(machine: VMName, reason: String? = nil)
     /// Rejected unless `epoch` is the VM's.
     case changePower(machine: VMName, epoch: UInt64, change: PowerChange)
     case changeOwner(change: OwnerChange)
@@ -102,12 +102,12 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
     /// What a machine becomes when it is started the next time; nil: it stays as it is.
     case planMachine(machine: VMName, definition: VMDefinition?)
     /// Only while it is stopped.
-    case renameMachine(machine: VMName, to: VMName)
+    case renameMachine(machine: VMName, to: VMName, displayName: DisplayName? = nil)
     /// Deletes a machine and keeps its room, so that it can be had back. `epoch` as of ``removeMachine(machine:epoch:)``.
     case shelveMachine(machine: VMName, epoch: UInt64)
     /// Makes a deleted machine one again, under its name or another.
     /// `macAddresses` replaces the addresses of network adapters, by adapter name.
-    case restoreMachine(id: UUID, name: VMName, owner: NodeID, macAddresses: [String: MACAddress]? = nil)
+    case restoreMachine(id: UUID, name: VMName, owner: NodeID, macAddresses: [String: MACAddress]? = nil, displayName: DisplayName? = nil)
     /// A deleted machine's room is taken back: it cannot be restored any more.
     case discardMachine(id: UUID)
     /// It has no room any more.
@@ -195,8 +195,16 @@ public enum ClusterCommand: Hashable, Sendable, Codable {
         switch self {
         case .changeRetention, .recordProviderCheck, .setProcessor, .guarded, .changeBackups(.confirmKey),
             .changeDirectory(.recordPassword), .changeReplication(_, .setStopped), .changeReplication(_, .restoreFailover),
-            .changeReplication(_, .setAwaitsEncryption), .changeReplication(_, .release(_, terms: .some)):
+            .changeReplication(_, .setAwaitsEncryption), .changeReplication(_, .release(_, terms: .some)), .renameMachine(_, _, .some),
+            .restoreMachine(_, _, _, _, .some):
             ClusterState.safeDefaultsLevel
+        case .changePower(_, _, .addSnapshot(_, let details)) where details.displayName != nil: ClusterState.safeDefaultsLevel
+        case .setRuleSet(let set) where set.rules.hasComments: ClusterState.safeDefaultsLevel
+        case .changeAcknowledgments(.add(let added)) where [.vm, .cluster].contains(added.kind): ClusterState.safeDefaultsLevel
+        case .setUser(let change) where change.name.rawValue.hasPrefix("_"): ClusterState.safeDefaultsLevel
+        case .changeDirectory(.admit(_, let name, _)), .changeDirectory(.update(_, let name, _)):
+            name.rawValue.hasPrefix("_") ? ClusterState.safeDefaultsLevel : ClusterCoding.oldestSupportedLevel
+        case .setImage(let name, let image): image.level(named: name)
         case .createCluster(let founding): founding.level ?? ClusterCoding.oldestSupportedLevel
         case .addMachine(let machine, _, _), .changeMachine(let machine): machine.definition.level
         case .planMachine(_, let definition?): definition.level
@@ -275,6 +283,8 @@ public struct OwnerChange: Hashable, Sendable, Codable {
     public var cause: OwnerChangeCause
     /// The standby on the new owner from which the guest continues in a failover; nil if it boots.
     public var standbyGeneration: UInt64?
+    /// Why the VM moves, for the event log.
+    public var reason: String?
     public init(machine: VMName, from: NodeID, to: NodeID, epoch: UInt64, cause: OwnerChangeCause) {
         self.machine = machine
         self.from = from

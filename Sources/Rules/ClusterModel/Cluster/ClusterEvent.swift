@@ -81,8 +81,14 @@ public struct ClusterEvent: Hashable, Sendable, Codable {
     public private(set) var code: String?
     /// Values that the message refers to, such as node, vm and reason.
     public private(set) var fields: [String: String]?
+    /// Settings that have changed, with their old and new values. Secrets are hidden. Absent for none.
+    ///
+    /// They are formatted locally from ``fields``.
+    public private(set) var changes: [SettingChange]?
 
-    private enum CodingKeys: String, CodingKey { case id, time, node, machine, user, kind, severity, cause, sentence, code, fields }
+    private enum CodingKeys: String, CodingKey {
+        case id, time, node, machine, user, kind, severity, cause, sentence, code, fields, changes
+    }
 
     public init(
         id: UInt64, time: WallTime, node: NodeID?, machine: VMName? = nil, user: String? = nil, kind: Kind, severity: Severity,
@@ -112,6 +118,20 @@ extension ClusterEvent {
             cause: text.cause(requestedBy: user), sentence: text.sentence)
         self.code = code.rawValue
         self.fields = fields
+        changes = text.changes
+    }
+
+    /// The same event with other fields. An event without a known code stays as it is.
+    package func replacingFields(with fields: [String: String]) -> ClusterEvent {
+        guard let code = code.flatMap(EventCode.init) else { return self }
+        return ClusterEvent(id: id, time: time, node: node, machine: machine, user: user, severity: severity, code: code, fields: fields)
+    }
+
+    /// Removes the changes that a user must not see, and the fields that contain any change.
+    public mutating func hideChanges(where isHidden: (SettingChange) -> Bool) {
+        guard let all = changes, all.contains(where: isHidden) else { return }
+        changes = all.allSatisfy(isHidden) ? nil : all.filter { !isHidden($0) }
+        fields = fields?.filter { key, _ in !SettingsComparison.fieldPrefixes.contains(where: key.hasPrefix) }
     }
 
     /// Reads both forms: with text, as the API sends it, and without, as the state stores it.
@@ -130,7 +150,9 @@ extension ClusterEvent {
             let text = EventText(code: code, fields: fields ?? [:])
             cause = text.cause(requestedBy: user)
             sentence = text.sentence
+            changes = text.changes
         } else {
+            changes = try container.decodeIfPresent([SettingChange].self, forKey: .changes)
             cause = try container.decodeIfPresent(String.self, forKey: .cause)
             sentence = try container.decode(String.self, forKey: .sentence)
         }

@@ -10,8 +10,10 @@ public struct ClusterMachine: Hashable, Sendable, Codable {
     /// How it came to its owner from another node. nil when it was never another's, or since before the cluster had level 6.
     public var arrival: Arrival?
     public var desired: DesiredState {
-        didSet { if desired == .stopped { pendingStart = nil } }
+        didSet { if desired == .stopped { (pendingStart, startedAt) = (nil, nil) } }
     }
+    /// When the running VM was started, restarted or reset. From level 26 on.
+    public var startedAt: WallTime?
     /// Set from a failover or a failed restart until the guest runs.
     public var pendingStart: PendingStart?
     /// True while a user keeps the guest paused; otherwise nil.

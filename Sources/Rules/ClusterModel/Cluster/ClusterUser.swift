@@ -151,10 +151,10 @@ public struct UserName: OperatorName {
     /// Not the rules of host names: directories have names like `anna.meier` and `anna@example.org`.
     public init(_ text: String) throws(InvalidName) {
         let isAllowed = text.utf8.allSatisfy { $0.isSmallLetterOrDigit || "._-@".utf8.contains($0) }
-        guard isAllowed, (1...64).contains(text.utf8.count), text.utf8.first?.isSmallLetterOrDigit == true else {
+        guard isAllowed, (1...64).contains(text.utf8.count), text.utf8.first?.isSmallLetterOrDigit == true || text.first == "_" else {
             throw InvalidName(
                 noun: Self.noun, text: text,
-                rule: "use 1 to 64 lowercase letters, digits, dots, hyphens, _ and @, starting with a letter or digit")
+                rule: "use 1 to 64 lowercase letters, digits, dots, hyphens, _ and @, starting with a letter, a digit or _")
         }
         self.init(unchecked: text)
     }

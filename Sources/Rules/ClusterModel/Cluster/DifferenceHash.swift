@@ -57,3 +57,12 @@ extension DifferenceHash {
         if table.witnessID != 0 { combine(table.witnessID) }
     }
 }
+
+extension DifferenceHash {
+    /// Eight hexadecimal digits that stand for a text in a name of limited length.
+    static func shortText(of text: String) -> String {
+        var hash = DifferenceHash()
+        hash.combine(text.utf8)
+        return String(String(hash.value | 1 << 63, radix: 16).suffix(8))
+    }
+}

@@ -10,7 +10,7 @@ public struct Secret: Hashable, Sendable, Codable, CustomStringConvertible, Cust
     public init(from decoder: any Decoder) throws { exposed = try decoder.singleValueContainer().decode(String.self) }
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
-        try container.encode(exposed)
+        try container.encode(encoder.userInfo[SettingsComparison.marksSecrets] == nil ? exposed : SettingsComparison.secretMark + exposed)
     }
     public var description: String { "redacted" }
     public var debugDescription: String { "redacted" }

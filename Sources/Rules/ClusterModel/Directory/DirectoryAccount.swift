@@ -51,6 +51,8 @@ public struct DirectoryAccount: Hashable, Sendable {
     public var groups: [String]
     /// A number that increases with each password change. It is 0 while a reset forces a change, and nil if it is unknown.
     public var passwordVersion: Int64?
+    /// Why the directory would reject the correct password, as sentences.
+    public var signInWarnings: [String] = []
 
     /// Creates an account.
     public init(id: String, dn: String, name: String, isDisabled: Bool = false, expiresAt: WallTime? = nil, groups: [String]) {

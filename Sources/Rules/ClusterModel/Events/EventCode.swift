@@ -46,6 +46,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
     case backendAdded = "backend-added"
     case backendChanged = "backend-changed"
     case backendRemoved = "backend-removed"
+    case volumeUnreachable = "volume-unreachable"
     case volumeDraining = "volume-draining"
     case volumeResumed = "volume-resumed"
     case volumeEncryptionSet = "volume-encryption-set"
@@ -204,7 +205,7 @@ public enum EventCode: String, Hashable, Sendable, CaseIterable {
             .rehearsalOverdue:
             .noted
         case .replicationRuleSet, .replicationRuleRemoved, .replicationLate, .replicationCaughtUp: .noted
-        case .balancingSet, .vmBalancing, .protectionLost, .protectionRestored, .backupsEnded: .noted
+        case .balancingSet, .vmBalancing, .protectionLost, .protectionRestored, .backupsEnded, .volumeUnreachable: .noted
         case .warningAcknowledged, .acknowledgmentWithdrawn, .acknowledgmentExpired: .noted
         case .replicationConfigured, .replicationDisabled, .replicaCreated, .replicaFailedBack: .machineChanged
         case .replicaFailedOver, .vmSuperseded, .vmLeftSite, .vmArrivedAtSite: .machineMoved

@@ -28,6 +28,8 @@ extension ProtectionProblem.Kind {
         case .memory: "memory of"
         case .device: "mapped device on"
         case .faultTolerance: "fault tolerance of"
+        case .vm: "operation of"
+        case .cluster: "cluster on"
         }
     }
 }

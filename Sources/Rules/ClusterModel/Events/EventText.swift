@@ -4,7 +4,14 @@ struct EventText {
     private let values: [String: String]
     private var f: EventFields { EventFields(values) }
 
-    init(code: String, fields: [String: String]) { (self.code, values) = (code, fields) }
+    /// A field such as `vmDisplayName` replaces the identifier in the field `vm`.
+    init(code: String, fields: [String: String]) {
+        self.code = code
+        values = ["vm", "snapshot", "image"].reduce(into: fields) { $0[$1] = fields[$1 + "DisplayName"] ?? fields[$1] }
+    }
+
+    /// The old and new values of the settings; nil if the event has none.
+    var changes: [SettingChange]? { SettingChange.all(in: values, ofVM: values["vm"] != nil) }
 
     /// The message. A code from a newer version is shown with its fields.
     var sentence: String {
@@ -28,6 +35,8 @@ struct EventText {
         case .nodeIsolated: "Its storage heartbeat continues."
         case .nodeQuarantined: "The node failed \(f.failures) times within an hour."
         case .repositoryCheckFailed: checkFindings
+        case .vmChanged where f.isTrue("wasPending"): "The pending changes took effect."
+        case _ where f.isTrue("sourceFailed"): "\(f.source) failed or was stopped."
         default: f["reason"]
         }
     }
@@ -78,6 +87,10 @@ struct EventText {
         case .witnessMaintenanceEnded: "The \(witness) is no longer in maintenance mode."
         case .witnessUnreachable: "The \(witness) is unreachable from all nodes."
         case .witnessReturned: "The \(witness) is reachable again."
+        case .diskAdded where f["volume"] != nil: "Volume \(f.volume) was added to the cluster."
+        case .diskRemoved where f["volume"] != nil: "Volume \(f.volume) was removed from the cluster."
+        case .volumeUnreachable:
+            "No node can reach \(f.volumes).\(f["vmCount"].map { " \(plural($0, "VM")) cannot access \($0 == "1" ? "its" : "their") disks." } ?? "")"
         case .diskAdded: "Shared disk \(f.disk) was added to the cluster."
         case .diskRemoved: "Shared disk \(f.disk) was removed from the cluster."
         case .backendAdded: "The cluster was connected to \(f.location) (\(f.backend)) as disk \(f.disk)."

@@ -42,6 +42,8 @@ public struct DeployRequest: Hashable, Sendable, Codable {
 public struct DeployedVM: Hashable, Sendable, Codable {
     /// VM name and host name.
     public var name: VMName
+    /// The name as typed. You can also send it in name.
+    public var displayName: DisplayName?
     /// Static addresses of the first adapter, such as 192.0.2.11/24. Absent for DHCP.
     public var addresses: [IPNetwork]?
     /// Additional public SSH keys for this VM.
@@ -53,13 +55,14 @@ public struct DeployedVM: Hashable, Sendable, Codable {
     }
 
     /// Returns numbered names: `web` gives `web1`, `web2`, and `web09` gives `web09`, `web10`.
-    public static func names(from first: VMName, count: Int) throws -> [VMName] {
-        let width = first.rawValue.reversed().prefix(9).prefix(while: \.isNumber).count
-        let stem = String(first.rawValue.dropLast(width))
-        let start = Int(first.rawValue.suffix(width)) ?? 1
+    public static func names(from first: SpelledName<VMName>, count: Int) throws -> [SpelledName<VMName>] {
+        let text = first.description
+        let width = text.reversed().prefix(9).prefix { $0.isASCII && $0.isNumber }.count
+        let stem = String(text.dropLast(width))
+        let start = Int(text.suffix(width)) ?? 1
         return try (start..<start + count).map { number in
             let digits = String(number)
-            return try VMName(stem + String(repeating: "0", count: max(width - digits.count, 0)) + digits)
+            return try SpelledName(stem + String(repeating: "0", count: max(width - digits.count, 0)) + digits)
         }
     }
 }

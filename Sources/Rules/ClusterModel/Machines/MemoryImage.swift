@@ -65,6 +65,8 @@ public struct SnapshotDetails: Hashable, Sendable, Codable {
     public var description: String?
     /// The memory at the time of the snapshot; nil if the snapshot has only disks.
     public var memory: MemoryImage?
+    /// The name as typed; nil if that is the identifier.
+    public var displayName: DisplayName?
 
     /// Creates the details of a snapshot.
     public init(description: String? = nil, memory: MemoryImage? = nil) { (self.description, self.memory) = (description, memory) }

@@ -2,7 +2,7 @@ extension VMDefinition {
     /// Whether another definition differs only in settings that neither QEMU nor the disks depend on, so that a standby can stay.
     public func differsOnlyInMetadata(from other: VMDefinition) -> Bool {
         var copy = other
-        (copy.description, copy.tags) = (description, tags)
+        (copy.displayName, copy.description, copy.tags, copy.needsBackup) = (displayName, description, tags, needsBackup)
         (copy.resetsConnections, copy.freezesForBackup) = (resetsConnections, freezesForBackup)
         return copy == self
     }

@@ -51,12 +51,20 @@ extension VMDefinition {
     /// Whether any disk has an IOPS or bandwidth limit.
     public var hasDiskLimits: Bool { disks.contains { $0.iopsLimit != nil || $0.bytesPerSecondLimit != nil } }
 
+    private var hasShortenedExtentNames: Bool {
+        let names = disks.map(\.name) + (firmware == .uefi ? [VirtualMachine.firmwareVariablesName] : [])
+        return names.contains { name.rawValue.utf8.count + $0.utf8.count >= NamedExtent.maximumNameLength }
+    }
+
     /// The lowest configuration level at which every node keeps all settings.
     public var level: Int {
         func level<Root>(_ settings: [Setting<Root>], _ roots: [Root]) -> Int {
             settings.reduce(ClusterCoding.oldestSupportedLevel) { level, setting in
                 setting.info.level > level && roots.contains { setting.storage.words($0) != nil } ? setting.info.level : level
             }
+        }
+        if hasShortenedExtentNames || interfaces.contains(where: { $0.rules?.hasComments == true }) {
+            return ClusterState.safeDefaultsLevel
         }
         return max(
             level(VMSettings.vm, [self]), level(VMSettings.disk, disks), level(VMSettings.adapter, interfaces),

@@ -8,7 +8,8 @@ extension VMDefinition {
             return isActive ? "Only a stopped VM without a saved state can become a template. Shut down \(name) first." : nil
         }
         var allowed = self
-        (allowed.name, allowed.description, allowed.tags) = (new.name, new.description, new.tags)
+        (allowed.spelledName, allowed.description, allowed.tags) = (new.spelledName, new.description, new.tags)
+        allowed.needsBackup = new.needsBackup
         // A deployment reads the cloud-init settings once, and they do not affect the disks.
         allowed.cloudInit = new.cloudInit
         return allowed == new ? nil : Self.templateRefusal(of: name, "only its name, description, tags and cloud-init settings can change")

@@ -4,7 +4,11 @@ import Foundation
 ///
 /// Two nodes that build the same definition build the same machine, down to PCI addresses; live migration depends on it.
 public struct VMDefinition: Hashable, Sendable, Codable {
-    public var name: VMName
+    public var name: VMName {
+        didSet { if name != oldValue { displayName = nil } }
+    }
+    /// The name as typed; nil if that is ``name``.
+    public var displayName: DisplayName?
     /// Shown to the guest as its SMBIOS system UUID, and the key of its ownership record.
     public var id: UUID
     public var memoryMiB: Int
@@ -57,6 +61,8 @@ public struct VMDefinition: Hashable, Sendable, Codable {
     public var secureBootKeys: SecureBootKeys?
     /// Whether the guest agent freezes the guest's file systems for a backup; nil for yes.
     public var freezesForBackup: Bool?
+    /// False if the VM is not expected to be in a backup plan; nil for yes.
+    public var needsBackup: Bool?
     /// Whether the guest's TCP connections are reset after a failover; nil for yes.
     public var resetsConnections: Bool?
     /// True if new QEMU processes get boot memory that they can hand over to a successor.
@@ -125,6 +131,15 @@ public enum GuestClock: String, Hashable, Sendable, Codable, CaseIterable {
 }
 
 extension VMDefinition {
+    /// The identifier of the VM with its spelling.
+    public var spelledName: SpelledName<VMName> {
+        get { SpelledName(name, as: displayName) }
+        set {
+            name = newValue.name
+            displayName = newValue.displayName
+        }
+    }
+
     /// The width of physical addresses that the guest needs; nil if QEMU's default of 40 bits is enough.
     ///
     /// It depends only on the memory size, so it is the same on every node. On AMD hosts QEMU places the memory of a large guest above

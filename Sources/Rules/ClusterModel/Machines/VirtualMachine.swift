@@ -98,9 +98,10 @@ public struct VirtualMachine: Hashable, Sendable, Codable {
     }
     /// What a disk is called on its volume.
     public static func extentName(_ machine: VMName, _ disk: String) -> String {
-        // A partition name has at most 36 characters. The definition rules ensure that only for disks.
-        disk.hasPrefix(MemoryImage.extentPrefix) || disk == journalName
-            ? "\(machine.rawValue.prefix(max(35 - disk.count, 1)))/\(disk)" : "\(machine)/\(disk)"
+        let length = NamedExtent.maximumNameLength - 1 - disk.utf8.count
+        // Existing volumes have these names without a hash.
+        let isCut = disk.hasPrefix(MemoryImage.extentPrefix) || disk == journalName
+        return "\(isCut ? String(machine.rawValue.prefix(max(length, 1))) : NamedExtent.shortened(machine.rawValue, to: length))/\(disk)"
     }
     /// The disk part of the extent that holds UEFI variables; no disk may be called so.
     public static let firmwareVariablesName = "uefi-variables"
@@ -224,6 +225,12 @@ public struct VMStatus: Hashable, Sendable, Codable {
     @OmittedIfFalse public var isSecureBootInactive = false
     /// The QEMU process of the VM. Absent if the VM has none.
     public var qemu: QEMUStatus?
+    /// When the running VM was started, restarted or reset. A migration does not change it. Absent if unknown.
+    public var startedAt: Date?
+    /// Space of the VM on all volumes.
+    public var space: SpaceUsage?
+    /// For how many seconds, at least, the owner has not responded. Absent unless the state is unknown for that reason.
+    public var ageSeconds: Int?
 
     public init(
         machine: VirtualMachine, state: VMRunState, owner: NodeName?, epoch: UInt64, processID: Int32? = nil, note: String? = nil,

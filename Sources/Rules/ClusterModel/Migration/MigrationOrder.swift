@@ -30,6 +30,19 @@ public struct MigrationOrder: Hashable, Sendable, Codable {
     public var site: SiteName?
     /// The VM moves to another site without its memory. Only in replies.
     public var isOffline: Bool?
+    /// Why the VM is migrated, in one line of at most 500 characters. The event log shows it as the cause.
+    public var reason: String?
+
+    /// Converts a message into a valid ``reason``, so that its text cannot prevent an automatic migration.
+    public static func reason(from message: String) -> String {
+        String(String.UnicodeScalarView(message.unicodeScalars.prefix(500).map { $0.changesLayout ? " " : $0 }))
+    }
+
+    /// Why ``reason`` is invalid; nil if it is valid.
+    public var reasonProblem: String? {
+        guard let scalars = reason?.unicodeScalars, scalars.count > 500 || scalars.contains(where: \.changesLayout) else { return nil }
+        return "The reason for a migration must be one line of at most 500 characters."
+    }
 
     /// Whether the memory stream can be compressed.
     public var allowsCompression: Bool { compression != false }
@@ -43,8 +56,9 @@ public struct MigrationOrder: Hashable, Sendable, Codable {
     public init(
         vm: VMName, from source: NodeName? = nil, destination: NodeName, kind: MigrationKind,
         maxBlackoutMilliseconds: Int = MigrationOrder.defaultDowntimeMilliseconds,
-        bandwidthBitsPerSecond: UInt64? = nil, autoConverge: Bool = true, postCopy: Bool = false
+        bandwidthBitsPerSecond: UInt64? = nil, autoConverge: Bool = true, postCopy: Bool = false, reason: String? = nil
     ) {
+        self.reason = reason
         self.vm = vm
         self.source = source
         self.destination = destination

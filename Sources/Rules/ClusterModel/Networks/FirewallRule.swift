@@ -38,13 +38,17 @@ public enum IPProtocol {
 /// Its text is part of the replicated state, so a later version must accept every text that this version accepts.
 public struct FirewallRule: Hashable, Sendable, WrittenAsText {
     /// The grammar of a rule.
-    public static let syntax = "in|out accept|drop [PROTOCOL] [port PORTS] [source-port PORTS] [type N] [from NETWORKS] [to NETWORKS]"
+    public static let syntax =
+        "in|out accept|drop [PROTOCOL] [port PORTS] [source-port PORTS] [type N] [from NETWORKS] [to NETWORKS] [# COMMENT]"
     /// The error message for text that cannot be parsed. ``problem(in:)`` is more specific.
     public static let mistake = "is not a valid firewall rule. Use: \(syntax)"
     /// The maximum number of rules of a rule set or a VM.
     public static let countLimit = 2_000
     /// The maximum number of ports or networks in one list.
     public static let listLimit = 64
+
+    /// The maximum number of characters of a comment.
+    public static let commentLimit = 200
 
     /// The direction that the rule applies to.
     public var direction: FirewallDirection
@@ -62,6 +66,15 @@ public struct FirewallRule: Hashable, Sendable, WrittenAsText {
     public var sources: [IPNetwork] = []
     /// The destination networks, without host bits.
     public var destinations: [IPNetwork] = []
+    /// Why the rule exists. It has no effect on packets.
+    public var comment: String?
+
+    /// The rule without its comment.
+    public var uncommented: FirewallRule {
+        var rule = self
+        rule.comment = nil
+        return rule
+    }
 
     /// Creates a rule that matches every packet in one direction.
     public init(_ direction: FirewallDirection, _ action: FirewallAction) { (self.direction, self.action) = (direction, action) }
@@ -99,6 +112,7 @@ public struct FirewallRule: Hashable, Sendable, WrittenAsText {
         add("type", icmpType.map { [String($0)] } ?? [])
         add("from", sources.map(\.description))
         add("to", destinations.map(\.description))
+        if let comment { words += ["#", comment] }
         return words.joined(separator: " ")
     }
 
@@ -116,6 +130,11 @@ public struct FirewallRule: Hashable, Sendable, WrittenAsText {
     }
 }
 
+extension [FirewallRule] {
+    /// Whether the rules need ``ClusterState/safeDefaultsLevel``.
+    var hasComments: Bool { contains { $0.comment != nil } }
+}
+
 // MARK: Parsing
 
 extension FirewallRule {
@@ -128,7 +147,8 @@ extension FirewallRule {
     private static let keywords = ["port", "source-port", "type", "from", "to"]
 
     private init(parsing text: String) throws(SyntaxError) {
-        var words = text.lowercased().split(separator: " ").map(String.init)[...]
+        let parts = text.unicodeScalars.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false).map { String($0) }
+        var words = parts[0].lowercased().split(separator: " ").map(String.init)[...]
         guard let direction = words.popFirst().flatMap(FirewallDirection.init), let action = words.popFirst().flatMap(FirewallAction.init)
         else { throw SyntaxError("Start with in or out, and then accept or drop. Example: in accept tcp port 22") }
         self.init(direction, action)
@@ -153,6 +173,15 @@ extension FirewallRule {
             }
         }
         try checkConditions()
+        comment = try parts.dropFirst().first.flatMap(Self.comment)
+    }
+
+    private static func comment(_ text: String) throws(SyntaxError) -> String? {
+        let scalars = Array(text.unicodeScalars.drop { $0 == " " }.reversed().drop { $0 == " " }.reversed())
+        guard scalars.count <= commentLimit, !scalars.contains(where: \.changesLayout) else {
+            throw SyntaxError("A comment must be one line of at most \(commentLimit) characters.")
+        }
+        return scalars.isEmpty ? nil : String(String.UnicodeScalarView(scalars))
     }
 
     /// Rejects conditions that no packet can meet together.

@@ -163,6 +163,8 @@ public struct NodeStatus: Hashable, Sendable, Codable {
     public var isCoordinator: Bool
     /// State of the node in the cluster configuration.
     public var state: NodeState?
+    /// For how many seconds, at least, the node has not responded. Absent if it responds.
+    public var ageSeconds: Int?
     public init(name: NodeName, address: String, facts: NodeFacts?, problem: String?, isCoordinator: Bool, state: NodeState? = nil) {
         self.state = state
         self.name = name

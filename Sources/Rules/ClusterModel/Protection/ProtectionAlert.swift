@@ -35,6 +35,8 @@ public struct ProtectionChange: Hashable, Sendable, Codable {
     public var obsolete: [ProtectionAlert]
     /// The cause of the loss.
     public var reason: String?
+    /// The labels of the volumes that no node can reach because of this loss; nil for none.
+    public var unreachableVolumes: [String]?
 
     /// Creates a change.
     public init(lost: [ProtectionAlert] = [], restored: [ProtectionAlert] = [], obsolete: [ProtectionAlert] = [], reason: String? = nil) {

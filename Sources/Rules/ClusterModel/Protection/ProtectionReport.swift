@@ -78,6 +78,10 @@ public struct ProtectionProblem: Hashable, Sendable, Codable {
         case storagePath = "storage-path"
         case uplink, backup, replica, firewall, memory, device
         case faultTolerance = "fault-tolerance"
+        /// The state or the settings of a VM.
+        case vm
+        /// Anything else that needs review, such as a certificate.
+        case cluster
     }
 
     public var kind: Kind
@@ -89,7 +93,7 @@ public struct ProtectionProblem: Hashable, Sendable, Codable {
     public var node: NodeName?
     /// The affected VMs.
     public var machines: [VMName]
-    /// The affected volumes, for a problem of a Ceph pool or file system.
+    /// The labels of the affected volumes, for a problem of a volume, a Ceph pool or a file system.
     public var volumes: [String]?
     /// Identifies the problem until its text or its effects change. Absent for an effect of another problem.
     public var id: String?

@@ -25,8 +25,12 @@ package enum VMSettings {
 
     package static let vm: [Setting<VMDefinition>] = [
         .init(
-            "name", "Name", .value(\.name, .name("NAME")), required: "Every VM needs a name.", applies: .whileStopped,
-            "Name of the VM: lowercase letters, digits and hyphens."),
+            "name", "Name", .value(\.spelledName, .vmName), required: "Every VM needs a name.", applies: .whileStopped,
+            "Name of the VM, unique without regard to case. Replies contain its identifier, which has lowercase letters, digits and hyphens."
+        ),
+        .init(
+            "displayName", "Display name", .opaque(\.displayName, .state), level: 26, applies: .immediately,
+            "The name as typed, if it differs from the identifier. It is ignored if it belongs to another identifier."),
         .init("uuid", "UUID", .value(\.id, .uuid), json: "id", defaultNote: "generated", applies: .never, "SMBIOS system UUID of the VM."),
         .init(
             "description", "Description", .optional(\.description, .text(.prose, "TEXT")), applies: .immediately,
@@ -110,6 +114,9 @@ package enum VMSettings {
         .init(
             "backupFreeze", "Freeze for backups", .optional(\.freezesForBackup, .boolean, nilMeans: true), json: "freezesForBackup",
             applies: .immediately, "Whether the guest agent freezes the guest's file systems for a backup."),
+        .init(
+            "needsBackup", "Needs backup", .optional(\.needsBackup, .boolean, nilMeans: true), level: 26, applies: .immediately,
+            "Whether the cluster reports the VM if it is in no backup plan. A plan that selects the VM always backs it up."),
         .init(
             "sharedMemory", "Shared memory", .optional(\.hasSharedMemory, .boolean, nilMeans: false), json: "hasSharedMemory",
             applies: .immediately,

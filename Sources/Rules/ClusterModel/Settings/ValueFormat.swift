@@ -95,6 +95,12 @@ extension ValueFormat where Value: OperatorName {
     }
 }
 
+extension ValueFormat where Value == SpelledName<VMName> {
+    static var vmName: Self {
+        Self(type: .word, syntax: "NAME", reason: "is not a valid VM name: \(DisplayName.rule).", parse: { try? SpelledName($0) })
+    }
+}
+
 extension ValueFormat where Value: WrittenAsText {
     static func parsed(_ type: SettingType, _ syntax: String) -> Self {
         Self(type: type, syntax: syntax, reason: Value.mistake, parse: { Value($0) })

@@ -115,6 +115,14 @@ public struct SharedDiskStatus: Hashable, Sendable, Codable {
     public var backend: BackendSummary?
     /// True if the volume accepts only encrypted VMs. Otherwise absent.
     @OmittedIfFalse public var requiresEncryption = false
+    /// Space that VMs, deleted VMs and images occupy. Set only for a volume of the cluster.
+    public var allocatedByteCount: UInt64?
+    /// Space that would be allocated if all thin disks were full. The volume is overcommitted if this exceeds byteCount.
+    public var provisionedByteCount: UInt64?
+    /// Space of each VM on the volume, sorted by name.
+    public var machines: [VMSpaceUsage]?
+    /// Age of these values in seconds, if the disk does not respond. Otherwise absent.
+    public var ageSeconds: Int?
 
     public init(
         id: DiskID, lun: Int, vendor: String, product: String, serial: String, byteCount: UInt64, blockByteCount: Int,
@@ -149,5 +157,13 @@ public struct NamedExtent: Hashable, Sendable, Codable {
     public init(name: String, extent: Extent) {
         self.name = name
         self.extent = extent
+    }
+
+    /// The length of a partition name (UEFI 2.9 section 5.3.3).
+    public static let maximumNameLength = 36
+
+    /// A part of an extent's name. If it is too long, its end is replaced with a hash.
+    static func shortened(_ part: String, to length: Int) -> String {
+        part.utf8.count <= length ? part : "\(part.prefix(max(length - 9, 0)))~\(DifferenceHash.shortText(of: part))"
     }
 }

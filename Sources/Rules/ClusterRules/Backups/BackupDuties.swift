@@ -101,6 +101,24 @@ public struct BackupDuties: Hashable, Sendable {
 }
 
 extension ClusterState {
+    static let noBackupAdvice = "To exempt a VM, run `apus vm set NAME needsBackup=no`."
+
+    /// The VMs that need a backup and are in no plan; nil if there are none, or if the cluster has no plan.
+    public var unplannedVMNotice: ProtectionProblem? {
+        guard let plans = backups?.plans.values.map(\.plan), !plans.isEmpty else { return nil }
+        let names = machines.values.filter { vm in
+            vm.isBackedUpByPlans && vm.machine.definition.needsBackup != false && !plans.contains { $0.includes(vm.machine.definition) }
+        }.map(\.name).sorted()
+        guard !names.isEmpty else { return nil }
+        return ProtectionProblem(
+            .backup, .warning, "\(Self.subject(names)) \(names.count == 1 ? "is" : "are") not in any backup plan.",
+            remedy: "\(Self.noBackupAdvice) See: apus backup list", machines: names)
+    }
+
+    private static func subject(_ names: [VMName]) -> String {
+        names.prefix(1).map(\.rawValue).joined() + (names.count > 1 ? " and \(counted(names.count - 1, "other VM"))" : "")
+    }
+
     /// What is wrong with backups, each a sentence. As long as there is no plan nobody counts on any.
     ///
     /// - Parameter includesVMResults: Whether to include late and unverified backups, which the protection report also lists.
@@ -108,18 +126,14 @@ extension ClusterState {
         guard let plans = backups?.plans.values.map(\.plan), !plans.isEmpty else { return [] }
         let whole = machines.values.filter { $0.isBackedUpByPlans }.sorted { $0.name < $1.name }
         func sentence(_ machines: [ClusterMachine], _ text: String) -> [String] {
-            guard let first = machines.first else { return [] }
-            let others =
-                machines.count == 1 ? "" : machines.count == 2 ? " and 1 other VM" : " and \(machines.count - 1) other VMs"
-            return ["\(first.name)\(others) \(text)"]
+            machines.isEmpty ? [] : ["\(Self.subject(machines.map(\.name))) \(text)"]
         }
-        let stray = whole.filter { machine in !plans.contains { $0.includes(machine.machine.definition) } }
         let failedChecks = (backups?.repositories ?? [:]).sorted { $0.key < $1.key }.compactMap { location, repository in
             repository.check?.findings.map {
                 "Backup repository \(location) failed its integrity check. \($0) See: apus backup repository list"
             }
         }
-        return failedChecks + sentence(stray, "\(stray.count == 1 ? "is" : "are") not in any backup plan. See: apus backup list")
+        return failedChecks + (unplannedVMNotice.map { ["\($0.message) See: apus backup list"] } ?? [])
             + plans.sorted { $0.name < $1.name }.flatMap { plan in
                 let checked = includesVMResults ? whole : []
                 let late = checked.filter { plan.includes($0.machine.definition) && isBackupLate(of: $0, by: plan.name, at: now) }

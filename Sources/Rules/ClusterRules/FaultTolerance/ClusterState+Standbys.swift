@@ -105,7 +105,7 @@ extension ClusterState {
             for (name, vm) in machines where vm.pendingStart?.standbyGeneration != nil {
                 machines[name]?.pendingStart?.standbyGeneration = nil
             }
-        case .stopMachine(let name), .changePower(let name, _, _), .setPolicy(let name, _), .planMachine(let name, _):
+        case .stopMachine(let name, _), .changePower(let name, _, _), .setPolicy(let name, _), .planMachine(let name, _):
             dropUnwantedStandby(of: name, at: place)
         case .changeMachine(let machine): dropUnwantedStandby(of: machine.name, at: place)
         case .setRuleSet:

@@ -8,12 +8,18 @@ public struct VMTransaction: Sendable {
     public let change: DefinitionChange
     /// The name after the change.
     public let name: VMName
+    /// The spelling of a new name.
+    private let displayName: DisplayName?
     /// The conditions under which the log applies the commands.
     public let preconditions: [Precondition]
     private let policy: MachinePolicy?
 
     /// Describes a change. If `policy` is nil, the VM keeps its policy.
-    public init(of original: ClusterMachine, _ change: DefinitionChange, name: VMName, policy: MachinePolicy?, policyRevision: Revision?) {
+    public init(
+        of original: ClusterMachine, _ change: DefinitionChange, name: VMName, displayName: DisplayName? = nil, policy: MachinePolicy?,
+        policyRevision: Revision?
+    ) {
+        self.displayName = displayName
         (self.original, self.change, self.name, self.policy) = (original, change, name, policy)
         preconditions = SettingsKey.policy(vm: original.name).expecting(policyRevision)
     }
@@ -35,8 +41,10 @@ public struct VMTransaction: Sendable {
     /// Whether a configuration contains the change.
     public func isApplied(in state: ClusterState) -> Bool {
         var (now, later) = (change.now, change.later)
-        now.name = name
-        later?.name = name
+        if name != original.name {
+            now.spelledName = SpelledName(name, as: displayName)
+            later?.spelledName = now.spelledName
+        }
         guard let vm = state.machines[name] else { return false }
         return vm.machine.definition == now && vm.planned == later && (policy == nil || policy == vm.policy ?? MachinePolicy())
     }
@@ -55,7 +63,7 @@ public struct VMTransaction: Sendable {
         if let policy { commands.append(.setPolicy(machine: original.name, policy: policy)) }
         if change.later != original.planned { commands.append(.planMachine(machine: original.name, definition: change.later)) }
         if redefines { commands.append(redefinition) }
-        if name != original.name { commands.append(.renameMachine(machine: original.name, to: name)) }
+        if name != original.name { commands.append(.renameMachine(machine: original.name, to: name, displayName: displayName)) }
         return commands
     }
 }

@@ -34,8 +34,8 @@ struct AdapterProtection {
                 add(.firewall, "outbound", "accept outbound connections by default")
             }
         }
-        let kept = Set(new.rules ?? [])
-        if let rule = old.rules?.first(where: { $0.action == .drop && !kept.contains($0) }) {
+        let kept = Set((new.rules ?? []).map(\.uncommented))
+        if let rule = old.rules?.first(where: { $0.action == .drop && !kept.contains($0.uncommented) }) {
             add(.firewall, "rules", "lose the firewall rule \"\(rule)\"")
         }
         let isClosed = after.ruleSets.isEmpty && new.rules == nil && new.inboundPolicy == .drop

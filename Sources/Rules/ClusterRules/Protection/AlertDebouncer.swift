@@ -11,6 +11,8 @@ public struct AlertSample: Sendable {
     public var obsolete: Set<ProtectionAlert> = []
     /// The VMs that are expected to fail over.
     public var runningVMs: Set<UUID> = []
+    /// The labels of the volumes that no node can reach.
+    public var unreachableVolumes: Set<String> = []
 
     /// Creates a sample without faults.
     public init() {}
@@ -64,6 +66,8 @@ public struct AlertDebouncer: Sendable {
         if unrecorded.contains(where: { isConfirmed($0, at: now) && !(defersNewVMs && tracks[$0]?.isNewVM == true) }) {
             change.lost = unrecorded.sorted()
             change.reason = change.lost.lazy.compactMap { sample.faults[$0].flatMap(\.self) }.first.map { String($0.prefix(500)) }
+            let unreachable = sample.unreachableVolumes.intersection(change.lost.filter { $0.kind == .storage }.compactMap(\.item))
+            change.unreachableVolumes = unreachable.isEmpty ? nil : unreachable.sorted()
             lastLoss = now
         }
         let clearing = sample.healthy.intersection(recorded).compactMap { alert in tracks[alert]?.clearsAt.map { (alert, $0) } }

@@ -6,7 +6,7 @@ extension ClusterState {
     /// - Parameter facts: The facts of the nodes that respond.
     public func applyingAcknowledgments(to assessed: ProtectionReport, facts: [NodeID: NodeFacts]) -> ProtectionReport {
         let backupNotice = missingBackupNotice(about: assessed.machines)
-        let vmNotices = [backupNotice, unguardedVMNotice].compactMap(\.self)
+        let vmNotices = [backupNotice, unguardedVMNotice, oldSecureBootKeysNotice].compactMap(\.self)
         let notices = (vmNotices + configurationNotices(besides: assessed.problems, facts: facts)).map { notice in
             var notice = notice
             (notice.id, notice.canAcknowledge) = (notice.identifier(withEffects: []), true)
@@ -16,9 +16,27 @@ extension ClusterState {
             .intersection((acknowledgments ?? []).map(\.id))
         func isOpen(_ problem: ProtectionProblem) -> Bool { (problem.causedBy ?? problem.id).map(accepted.contains) != true }
 
-        var report = ProtectionReport(
-            problems: assessed.problems.filter(isOpen), machines: assessed.machines, notices: notices.filter(isOpen),
+        return report(
+            from: assessed, problems: assessed.problems.filter(isOpen), notices: notices.filter(isOpen),
             acknowledgments: (acknowledgments ?? []).filter { accepted.contains($0.id) })
+    }
+
+    /// Adds what the responding node has found itself. These findings cannot be acknowledged, because the leader may not share them.
+    public func adding(problems: [ProtectionProblem], notices: [ProtectionProblem], to base: ProtectionReport) -> ProtectionReport {
+        func identified(_ problem: ProtectionProblem) -> ProtectionProblem {
+            var problem = problem
+            (problem.id, problem.canAcknowledge) = (problem.identifier(withEffects: []), false)
+            return problem
+        }
+        return report(
+            from: base, problems: base.problems + problems.map(identified), notices: (base.notices ?? []) + notices.map(identified),
+            acknowledgments: base.acknowledgments ?? [])
+    }
+
+    private func report(
+        from assessed: ProtectionReport, problems: [ProtectionProblem], notices: [ProtectionProblem], acknowledgments: [Acknowledgment]
+    ) -> ProtectionReport {
+        var report = ProtectionReport(problems: problems, machines: assessed.machines, notices: notices, acknowledgments: acknowledgments)
         (report.nodes, report.witness) = (assessed.nodes, assessed.witness)
         if isSingleServer {
             let sentences = ["Single server without failover.", report.notices?.first { $0.kind == .backup }?.message, report.summary]
@@ -39,6 +57,15 @@ extension ClusterState {
             return !isUnknown && report.acknowledgments?.contains(acknowledgment) != true
         }
         return Set(ended.map(\.id))
+    }
+
+    private var oldSecureBootKeysNotice: ProtectionProblem? {
+        let names = machines.values.filter { ($0.planned ?? $0.machine.definition).hasOldKeys && !$0.isStandby }.map(\.name).sorted()
+        guard !names.isEmpty else { return nil }
+        return ProtectionProblem(
+            .vm, .warning, "\(VMSelection(names: names)) cannot boot operating systems that Microsoft has signed since 2026.",
+            remedy: "Have the BitLocker recovery key ready, and run: apus vm set \(names.count == 1 ? names[0].rawValue : "NAME") "
+                + "secureBootKeys=2023", machines: names)
     }
 
     /// The warnings of the cluster status about quorum settings, CPUs and networks, unless a problem already has the same cause.

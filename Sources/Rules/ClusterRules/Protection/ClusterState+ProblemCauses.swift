@@ -3,8 +3,12 @@ import ClusterModel
 extension ClusterState {
     /// Identifies the problems, and links each effect to its root cause, so that clients show one cause once.
     ///
-    /// - Parameter failoverCauses: Why the forecast fails, for each failover problem.
-    func linkingCauses(of problems: [ProtectionProblem], failoverCauses: [ProtectionProblem: VMForecast.Cause]) -> [ProtectionProblem] {
+    /// - Parameters:
+    ///   - failoverCauses: Why the forecast fails, for each failover problem.
+    ///   - outage: The problem of the volumes that no node can reach.
+    func linkingCauses(
+        of problems: [ProtectionProblem], failoverCauses: [ProtectionProblem: VMForecast.Cause], outage: ProtectionProblem?
+    ) -> [ProtectionProblem] {
         // The order selects among several possible causes, and must not depend on the order of a dictionary.
         let problems = problems.sorted { ($0.kind, $0.message) < ($1.kind, $1.message) }
         let absentNodes = problems.filter { $0.kind == .node && $0.node.flatMap { node(named: $0) }?.presence != .up }
@@ -13,6 +17,7 @@ extension ClusterState {
             func onOtherNode(_ kind: ProtectionProblem.Kind) -> ProtectionProblem? {
                 problems.first { $0.kind == kind && $0.node != nil && $0.node != effect.node }
             }
+            if let outage, isEffect(effect, of: outage, failoverCause: failoverCauses[effect]) { return outage }
             let unreported = problems.first { $0.kind == .node && $0.severity == .unknown }
             if effect.kind == .quorum {
                 if effect.severity == .unknown { return unreported }
@@ -47,6 +52,20 @@ extension ClusterState {
             cause.canAcknowledge = group.allSatisfy { $0.severity == .warning }
             for index in effects.indices { effects[index].causedBy = cause.id }
             return [cause] + effects
+        }
+    }
+
+    private func isEffect(_ problem: ProtectionProblem, of outage: ProtectionProblem, failoverCause: VMForecast.Cause?) -> Bool {
+        let labels = Set(outage.volumes ?? [])
+        switch problem.kind {
+        case .witness:
+            guard case .disk = witness.witness else { return false }
+            return volumes.contains { labels.contains($0.value) && backends?[$0.key] == nil }
+        case .failover:
+            guard problem.node.flatMap({ node(named: $0) })?.presence == .up else { return false }
+            return [.storage, .fencing, .unknown, nil].contains(failoverCause) || !Set(outage.machines).isDisjoint(with: problem.machines)
+        case .storage: return problem != outage && problem.severity != .critical && problem.volumes.map(labels.isSuperset) == true
+        default: return false
         }
     }
 }

@@ -6,14 +6,15 @@ extension ClusterState {
 
     static let singleServerTolerance = "A single server has no failover. If it fails, its VMs are down until it starts again."
 
-    /// The VMs that would be lost with the disk of a single server. The verdict OK must not suggest that they are safe.
+    /// The VMs that no plan includes. On a single server, they would be lost with its disk, so they are reported without any plan too.
     func missingBackupNotice(about vms: [VMProtection]) -> ProtectionProblem? {
-        guard isSingleServer else { return nil }
-        let names = vms.filter { $0.backup.state == .off && $0.replica.state == .off && machines[$0.name]?.replication?.role != .test }
-            .map(\.name)
+        guard isSingleServer else { return unplannedVMNotice }
+        let names = vms.filter { $0.backup.state == .off && $0.replica.state == .off }.map(\.name).filter { name in
+            machines[name].map { $0.replication?.role != .test && $0.machine.definition.needsBackup != false } == true
+        }
         guard !names.isEmpty else { return nil }
         return ProtectionProblem(
             .backup, .warning, "\(names.count) \(names.count == 1 ? "VM has" : "VMs have") no backup plan and no replica.",
-            remedy: "Create a backup plan with `apus backup add PLAN --to LOCATION`.", machines: names)
+            remedy: "Create a backup plan with `apus backup add PLAN --to LOCATION`. \(Self.noBackupAdvice)", machines: names)
     }
 }

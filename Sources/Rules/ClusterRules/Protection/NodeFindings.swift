@@ -6,6 +6,8 @@ import ClusterModel
 struct NodeFindings {
     private(set) var problems: [ProtectionProblem] = []
     private(set) var faults: [ProtectionAlert: String?] = [:]
+    /// The volumes that no node can reach, by disk.
+    let unreachableVolumes: [DiskID: String]
     private let cluster: ClusterState
     private let conditions: [NodeID: NodeCondition]
     private let responding: Set<NodeID>
@@ -15,6 +17,7 @@ struct NodeFindings {
     init(of state: ClusterState, conditions: [NodeID: NodeCondition?]) {
         let current = conditions.filter { state.nodes[$0.key]?.presence == .up }
         (cluster, self.conditions, responding) = (state, current.compactMapValues(\.self), Set(current.keys))
+        unreachableVolumes = state.unreachableVolumes(conditions: self.conditions)
         for node in state.nodes.values.sorted(by: { $0.id < $1.id }) {
             checkPresence(of: node)
             if node.presence == .up { checkFenceDevice(of: node) }
@@ -53,7 +56,7 @@ struct NodeFindings {
             let broken = alert.item.flatMap { brokenLinks[$0] } ?? []
             return conditions.keys.contains { $0 != node.id && !broken.contains([$0, node.id]) } ? .protected : .unknown
         case .node, .systemDisk: return .protected
-        case .failover, .quorum, .backup, .replica, .firewall, .memory, .device, .faultTolerance: return .off
+        case .failover, .quorum, .backup, .replica, .firewall, .memory, .device, .faultTolerance, .vm, .cluster: return .off
         }
     }
 
@@ -94,7 +97,9 @@ struct NodeFindings {
     private mutating func checkResources(of node: ClusterNode, _ condition: NodeCondition) {
         let name = node.name
         let storageRemedy = "Check the storage connection of \(name), and run `apus disk list` on it."
-        let failed = condition.volumes.filter { $0.access == .failed }.map(\.label)
+        let failed = condition.volumes.filter { $0.access == .failed && unreachableVolumes[$0.disk] == nil }.map(\.label)
+        // An outage is one problem for all nodes.
+        for label in unreachableVolumes.values { faults.updateValue(nil, forKey: ProtectionAlert(.storage, node: node.id, item: label)) }
         add(.storage, on: node, items: failed, "\(name) cannot access \(Self.volumes(failed)).", remedy: storageRemedy)
         let unknown = cluster.volumes.filter { condition.access(to: $0.key) ?? .pending == .pending }.values.sorted()
         if !unknown.isEmpty {

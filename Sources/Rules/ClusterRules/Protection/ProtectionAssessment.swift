@@ -29,14 +29,17 @@ public struct ProtectionAssessment: Sendable {
             + state.firewallProblems(conditions: conditions) + state.memoryProblems(conditions: conditions)
             + state.deviceProblems(conditions: conditions) + state.quorumProblems(impacts + [witness].compactMap(\.self))
         problems += state.faultToleranceProblems(of: vms.machines)
+        let outage = state.outageProblem(of: nodes.unreachableVolumes)
+        problems += [outage].compactMap(\.self) + state.faultProblems(besides: outage)
         var report = ProtectionReport(
-            problems: state.linkingCauses(of: problems, failoverCauses: vms.failoverCauses), machines: vms.machines)
+            problems: state.linkingCauses(of: problems, failoverCauses: vms.failoverCauses, outage: outage), machines: vms.machines)
         (report.nodes, report.witness) = (impacts, witness)
         self.report = report
 
         var sample = AlertSample()
         sample.faults = nodes.faults.merging(vms.faults) { $1 }
         sample.runningVMs = vms.running
+        sample.unreachableVolumes = Set(nodes.unreachableVolumes.values)
         for alert in state.protectionAlerts ?? [] where sample.faults[alert] == nil {
             switch alert.vm == nil ? nodes.state(of: alert) : vms.states[alert] ?? .off {
             case .protected: sample.healthy.insert(alert)

@@ -95,7 +95,7 @@ public struct RestorePlan: Hashable, Sendable {
     /// Nodes and images that are not there any more leave no trace.
     private func adapt(_ machine: inout ClusterMachine, to state: ClusterState) {
         machine.policy?.forget { state.node(named: $0) == nil }
-        func isGone(_ image: ImageName) -> Bool { images[image] == nil && state.images?[image]?.digest == nil }
+        func isGone(_ image: ImageName) -> Bool { images[image] == nil && !state.isInsertable(image) }
         machine.machine.definition.emptyDrives(where: isGone)
         machine.planned?.emptyDrives(where: isGone)
         (machine.problem, machine.failovers, machine.drainedFrom, machine.isReturning) = (nil, nil, nil, false)

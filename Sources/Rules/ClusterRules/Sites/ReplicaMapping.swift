@@ -38,7 +38,7 @@ public struct ReplicaMapping: Sendable {
             local.name = current.name
         }
         if remote.firmware != current?.machine.definition.firmware { try check(remote.firmware) }
-        local.emptyDrives { images[$0] == nil || state.images?[$0]?.digest != images[$0] }
+        local.emptyDrives { !state.isInsertable($0) || state.images?[$0]?.digest != images[$0] }
         for (index, adapter) in local.interfaces.enumerated() {
             // A VM that has run here can keep its own networks without a mapping.
             let own = current?.demotions == nil ? nil : current?.machine.definition.interfaces.first { $0.name == adapter.name }
@@ -131,7 +131,7 @@ extension ClusterMachine {
     public func definition(revertedTo old: VMDefinition, in state: ClusterState) -> VMDefinition {
         var definition = old.matching(machine.encryption)
         definition.name = name
-        definition.emptyDrives { state.images?[$0]?.digest == nil }
+        definition.emptyDrives { !state.isInsertable($0) }
         if old.interfaces.compactMap(\.network).contains(where: { state.machineNetworks?[$0] == nil }) {
             definition.interfaces = machine.definition.interfaces
         }

@@ -11,9 +11,9 @@ public enum TestCopy {
     public static func names(for replicas: [VMDefinition], in state: ClusterState) -> [VMName] {
         var used = Set(state.machines.keys).union((state.deletedMachines ?? []).map(\.machine.name))
         return replicas.map { replica in
-            // The name of an extent, VM/DISK, has at most 36 characters.
+            // With a short name, the extents of the copy have names without a hash.
             let disks = replica.disks.map(\.name) + (replica.firmware == .uefi ? [VirtualMachine.firmwareVariablesName] : [])
-            let limit = disks.map { 35 - $0.utf8.count }.min() ?? 63
+            let limit = disks.map { NamedExtent.maximumNameLength - 1 - $0.utf8.count }.min() ?? 63
             var number = 1
             while true {
                 let suffix = number == 1 ? "-test" : "-test\(number)"

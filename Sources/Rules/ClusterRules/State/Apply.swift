@@ -30,6 +30,7 @@ public func apply(
     guard state.destroyedAt == nil else { throw .destroyed }
     if case .createCluster(let founding) = command { return try state.createCluster(founding, at: place) }
     guard state.identity != nil else { throw .notFormed }
+    let before = command.changesSettings && state.hasLevel(ClusterState.safeDefaultsLevel) ? state : nil
 
     switch command {
     case .createCluster: throw .notFormed  // Handled above.
@@ -86,7 +87,7 @@ public func apply(
     case .changeMachine(let machine): try state.changeMachine(machine, at: place)
     case .removeMachine(let name, let epoch): try state.removeMachine(name, epoch: epoch, at: place)
     case .startMachine(let name): try state.startMachine(name, at: place)
-    case .stopMachine(let name): try state.stopMachine(name, at: place)
+    case .stopMachine(let name, let reason): try state.stopMachine(name, reason: reason, at: place)
     case .changePower(let name, let epoch, let change): try state.changePower(change, of: name, epoch: epoch, at: place)
     case .changeOwner(let change): try state.changeOwner(change, at: place)
     case .recordBalloon(let name, let epoch, let report): try state.recordBalloon(report, of: name, epoch: epoch, at: place)
@@ -95,10 +96,10 @@ public func apply(
     case .changeStart(let name, let epoch, let change): try state.changeStart(change, of: name, epoch: epoch, at: place)
     case .setPolicy(let name, let policy): try state.setPolicy(policy, of: name, at: place)
     case .planMachine(let name, let definition): try state.planMachine(definition, of: name, at: place)
-    case .renameMachine(let name, let new): try state.renameMachine(name, to: new, at: place)
+    case .renameMachine(let name, let new, let spelling): try state.renameMachine(name, to: new, spelled: spelling, at: place)
     case .shelveMachine(let name, let epoch): try state.shelveMachine(name, epoch: epoch, at: place)
-    case .restoreMachine(let id, let name, let owner, let macAddresses):
-        try state.restoreMachine(id, as: name, owner: owner, macAddresses: macAddresses ?? [:], at: place)
+    case .restoreMachine(let id, let name, let owner, let macAddresses, let spelling):
+        try state.restoreMachine(id, as: name, spelled: spelling, owner: owner, macAddresses: macAddresses ?? [:], at: place)
     case .discardMachine(let id): try state.discardMachine(id, at: place)
     case .changeRetention(let change): try state.changeRetention(change, at: place)
     case .forgetMachine(let id): state.dropDeletedMachines { $0.machine.definition.id == id }
@@ -149,6 +150,7 @@ public func apply(
     case .removeReceiver(let name): try state.removeReceiver(name, at: place)
     case .recordDeliveries(let reports): state.recordDeliveries(reports, at: place)
     }
+    if let before { state.recordChanges(since: before) }
     state.dropStandbys(after: command, at: place)
     state.pruneDiscards()
 }
@@ -166,6 +168,7 @@ extension ClusterState {
         var fields = details.compactMapValues(\.self)
         fields["node"] = node.map { name(of: $0) }
         fields["vm"] = vm?.rawValue
+        if let spelling = vm.flatMap({ machines[$0]?.machine.definition.displayName }) { fields["vmDisplayName"] = spelling.description }
         fields["reason"] = reason?.isEmpty == true ? nil : reason
         if hasLevel(Self.eventCodeLevel) {
             history.append(
@@ -183,6 +186,13 @@ extension ClusterState {
                     cause: text.cause(requestedBy: place.requestedBy), sentence: text.sentence))
         }
         if history.count > Self.historyLimit { history.removeFirst(history.count - Self.historyLimit) }
+    }
+
+    /// A field that events have had since ``safeDefaultsLevel``. Below that level, all nodes must omit it.
+    func newField(_ value: String?) -> String? { hasLevel(Self.safeDefaultsLevel) ? value : nil }
+
+    mutating func recordStart(of name: VMName, at place: CommandPlace) {
+        if hasLevel(Self.safeDefaultsLevel) { machines[name]?.startedAt = place.time }
     }
 
     func member(_ node: NodeID) throws(CommandRejection) -> ClusterNode {

@@ -19,13 +19,15 @@ extension ClusterState {
         recordEvent(planned == nil ? .vmChangesCleared : .vmChangesPending, node: machine.owner, vm: name, at: place)
     }
 
-    mutating func renameMachine(_ name: VMName, to new: VMName, at place: CommandPlace) throws(CommandRejection) {
+    mutating func renameMachine(
+        _ name: VMName, to new: VMName, spelled spelling: DisplayName?, at place: CommandPlace
+    ) throws(CommandRejection) {
         var machine = try machine(name)
         guard machine.desired == .stopped else { throw .machineNotStopped(name) }
         guard !machine.machine.isIncomplete else { throw .machineIncomplete(name) }
         guard machines[new] == nil else { throw .machineNameUsed(new) }
-        machine.machine.definition.name = new
-        machine.planned?.name = new
+        machine.machine.definition.spelledName = SpelledName(new, as: spelling)
+        machine.planned?.spelledName = SpelledName(new, as: spelling)
         machines[name] = nil
         machines[new] = machine
         recordNaming(of: new, at: place)
@@ -58,12 +60,15 @@ extension ClusterState {
         deletedMachines = (deletedMachines ?? []) + [deleted]
         startRetentionPeriods(at: place)
         recordRelocations(afterDeleting: machine)
-        recordEvent(.vmDeleted, node: machine.owner, vm: name, at: place)
+        recordEvent(
+            .vmDeleted, node: machine.owner, vm: name, with: ["vmDisplayName": machine.machine.definition.displayName?.description],
+            at: place)
         replaceDependency(name, with: nil, at: place)
     }
 
     mutating func restoreMachine(
-        _ id: UUID, as name: VMName, owner: NodeID, macAddresses: [String: MACAddress], at place: CommandPlace
+        _ id: UUID, as name: VMName, spelled spelling: DisplayName?, owner: NodeID, macAddresses: [String: MACAddress],
+        at place: CommandPlace
     ) throws(CommandRejection) {
         _ = try member(owner)
         guard let deleted = deletedMachines?.first(where: { $0.machine.definition.id == id }), !deleted.isDiscarded,
@@ -71,7 +76,7 @@ extension ClusterState {
         else { throw .notRestorable }
         guard machines[name] == nil else { throw .machineNameUsed(name) }
         var machine = deleted.machine
-        machine.definition.name = name
+        machine.definition.spelledName = SpelledName(name, as: spelling ?? machine.definition.displayName)
         var replaced: [String] = []
         for (index, interface) in deleted.machine.definition.interfaces.enumerated() {
             guard let mac = macAddresses[interface.name] else { continue }
@@ -82,7 +87,7 @@ extension ClusterState {
                 of: interface.mac.description, with: interface.name, options: .caseInsensitive)
             replaced.append("\(interface.name)=\(mac)")
         }
-        machine.definition.emptyDrives { images?[$0]?.digest == nil }
+        machine.definition.emptyDrives { !isInsertable($0) }
         try isolateIfCopy(&machine.definition, of: deleted, at: place)
         machines[name] = ClusterMachine(machine: machine, owner: owner, epoch: deleted.epoch + 1, desired: .stopped, policy: deleted.policy)
         recordNaming(of: name, at: place)

@@ -10,6 +10,9 @@ extension VMDefinition {
 
 /// The images that the cluster keeps.
 extension ClusterState {
+    /// Whether an image is complete and can be in a CD-ROM drive.
+    func isInsertable(_ name: ImageName) -> Bool { images?[name].map { $0.digest != nil && $0.isSparse != true } ?? false }
+
     /// Makes an image, or changes how far it is: made by a node, whole, or about to go.
     mutating func setImage(_ image: LibraryImage, named name: ImageName, at place: CommandPlace) throws(CommandRejection) {
         guard disks[image.extent.disk] != nil else { throw .unknownDisk(image.extent.disk) }
@@ -21,7 +24,8 @@ extension ClusterState {
         }
         let wasWhole = images?[name]?.digest != nil
         images = (images ?? [:]).merging([name: image]) { $1 }
-        if image.digest != nil, !wasWhole { recordEvent(.imageAdded, with: ["image": name.rawValue], at: place) }
+        guard image.digest != nil, !wasWhole else { return }
+        recordEvent(.imageAdded, with: ["image": name.rawValue, "imageDisplayName": image.displayName?.description], at: place)
     }
 
     mutating func removeImage(_ name: ImageName, at place: CommandPlace) throws(CommandRejection) {
@@ -29,7 +33,7 @@ extension ClusterState {
         try checkIsUnused(name)
         scheduleDiscard(of: [image.extent])
         images?[name] = nil
-        recordEvent(.imageRemoved, with: ["image": name.rawValue], at: place)
+        recordEvent(.imageRemoved, with: ["image": name.rawValue, "imageDisplayName": image.displayName?.description], at: place)
     }
 
     private func checkIsUnused(_ name: ImageName) throws(CommandRejection) {
@@ -46,7 +50,12 @@ extension ClusterState {
     /// Whatever is in a machine's drives must be there.
     func checkImages(of definition: VMDefinition) throws(CommandRejection) {
         for drive in definition.cdroms ?? [] {
-            if let image = drive.image, images?[image]?.digest == nil { throw .unknownImage(image) }
+            guard let image = drive.image else { continue }
+            if images?[image]?.digest == nil { throw .unknownImage(image) }
+            if images?[image]?.isSparse == true {
+                throw .invalidSetting(
+                    "\(image) is the image of a hard disk and cannot be in a CD-ROM drive. Use it as the source of a disk.")
+            }
         }
     }
 

@@ -86,7 +86,9 @@ extension ClusterState {
             recordEvent(.vmCreated, node: old.owner, vm: new.name, at: place)
         // Room that a disk is about to get is told of when the disk has it.
         case (false, false) where hasLevel(4) && new.definition.withHotAdded(nil) == old.machine.definition.withHotAdded(nil): break
-        case (false, false): recordEvent(.vmChanged, node: old.owner, vm: new.name, at: place)
+        case (false, false):
+            let wasPending = newField(old.planned == new.definition ? "true" : nil)
+            recordEvent(.vmChanged, node: old.owner, vm: new.name, with: ["wasPending": wasPending], at: place)
         // Its deletion, or what is left of its creation, is told when it is gone.
         case (_, true): break
         }
@@ -101,7 +103,9 @@ extension ClusterState {
         guard machine.desired == .stopped else { throw .machineNotStopped(name) }
         machines[name] = nil
         leaseExtents(of: machine, at: place)
-        recordEvent(.vmDeleted, node: machine.owner, vm: name, at: place)
+        recordEvent(
+            .vmDeleted, node: machine.owner, vm: name, with: ["vmDisplayName": machine.machine.definition.displayName?.description],
+            at: place)
         replaceDependency(name, with: nil, at: place)
         // Any node may have a definition of it from an earlier ownership.
     }
@@ -119,11 +123,12 @@ extension ClusterState {
             if let rival = rival(of: name) { throw .sharesRoom(name, with: rival) }
             machines[name]?.desired = .running
             machines[name]?.replication?.isStopped = nil
+            recordStart(of: name, at: place)
             recordEvent(.vmStarted, node: machine.owner, vm: name, at: place)
         }
     }
 
-    mutating func stopMachine(_ name: VMName, at place: CommandPlace) throws(CommandRejection) {
+    mutating func stopMachine(_ name: VMName, reason: String? = nil, at place: CommandPlace) throws(CommandRejection) {
         let machine = try machine(name)
         if machine.desired != .stopped {
             machines[name]?.desired = .stopped
@@ -132,7 +137,7 @@ extension ClusterState {
             if let source = machine.pendingStart?.source, source != machine.owner {
                 recordEvent(.vmReassigned, node: machine.owner, vm: name, with: ["source": self.name(of: source)], at: place)
             }
-            recordEvent(.vmStopped, node: machine.owner, vm: name, at: place)
+            recordEvent(.vmStopped, node: machine.owner, vm: name, reason: newField(reason), at: place)
         }
     }
 
@@ -173,9 +178,10 @@ extension ClusterState {
         case .migration:
             if hasLevel(Self.safeDefaultsLevel), machine.desired == .running, machine.machine.definition.hasHostDevices {
                 let details = ["source": name(of: change.from), "starts": "true"]
-                recordEvent(.vmReassigned, node: change.to, vm: change.machine, with: details, at: place)
+                recordEvent(.vmReassigned, node: change.to, vm: change.machine, with: details, reason: change.reason, at: place)
+                recordStart(of: change.machine, at: place)
             } else {
-                recordEvent(.vmMigrated, node: change.to, vm: change.machine, with: source, at: place)
+                recordEvent(.vmMigrated, node: change.to, vm: change.machine, with: source, reason: newField(change.reason), at: place)
             }
             // Both ends of a migration wait for exactly this entry; they need no order.
             return

@@ -20,7 +20,10 @@ extension ClusterState {
             let hasMoved = start.isFailover || start.source != vm.owner
             let source = hasMoved ? self.name(of: start.source) : nil
             let code: EventCode = change == .continued ? .vmContinued : hasMoved ? .vmFailedOver : .vmRestarted
-            recordEvent(code, .warning, node: vm.owner, vm: name, with: ["source": source], at: place)
+            if change == .running { recordStart(of: name, at: place) }
+            let fields = ["source": source, "sourceFailed": newField(start.isFailover ? "true" : nil)]
+            let reason = newField(start.isFailover ? nil : start.failures.last?.reason)
+            recordEvent(code, .warning, node: vm.owner, vm: name, with: fields, reason: reason, at: place)
         case .failed(let reason, let release):
             guard vm.desired == .running else { throw .invalidSetting("\(name) is stopped.") }
             var start = vm.pendingStart ?? PendingStart(source: vm.owner, isFailover: false)
@@ -75,7 +78,7 @@ extension ClusterState {
             machines[vm.name]?.pendingStart = starts ? start : nil
             code = starts ? .vmFailoverStarted : .vmReassigned
         }
-        recordEvent(
-            code, code == .vmFailedOver ? .warning : .information, node: node, vm: vm.name, with: ["source": name(of: vm.owner)], at: place)
+        let fields = ["source": name(of: vm.owner), "sourceFailed": newField("true")]
+        recordEvent(code, code == .vmFailedOver ? .warning : .information, node: node, vm: vm.name, with: fields, at: place)
     }
 }

@@ -5,15 +5,19 @@ extension ClusterState {
     mutating func changePower(_ change: PowerChange, of name: VMName, epoch: UInt64, at place: CommandPlace) throws(CommandRejection) {
         var vm = try machine(name)
         guard vm.epoch == epoch else { throw .staleEpoch(name, proposed: epoch, current: vm.epoch) }
+        let previous = vm.snapshots
         let code = try vm.apply(change)
         machines[name] = vm
+        if change == .restart || change == .reset { recordStart(of: name, at: place) }
         if case .revert = change { renewGenerationID(of: name, at: place) }
         let snapshot: SnapshotName? =
             switch change {
             case .addSnapshot(let name, _), .removeSnapshot(let name), .revert(let name): name
             default: nil
             }
-        if let code { recordEvent(code, node: vm.owner, vm: name, with: ["snapshot": snapshot?.rawValue], at: place) }
+        let spelling = snapshot.flatMap { vm.snapshots?[$0.rawValue] ?? previous?[$0.rawValue] }?.displayName
+        let fields = ["snapshot": snapshot?.rawValue, "snapshotDisplayName": spelling?.description]
+        if let code { recordEvent(code, node: vm.owner, vm: name, with: fields, at: place) }
     }
 
     /// A forced log may lack the entry that used up a saved state, after which the guest wrote to its disks.
@@ -57,7 +61,9 @@ extension ClusterMachine {
             return .vmStateDiscarded
         case .addSnapshot(let snapshot, let details):
             guard machine.partialSnapshot == snapshot else { throw .invalidSetting("Snapshot \(snapshot) is not being created.") }
-            if let problem = snapshotProblem(description: details.description, hasMemory: details.memory != nil) {
+            if let problem = snapshotProblem(
+                description: details.description, hasMemory: details.memory != nil, displayName: details.displayName)
+            {
                 throw .invalidSetting(problem)
             }
             if let image = details.memory { try check(image) }
@@ -118,12 +124,12 @@ extension ClusterMachine {
     }
 
     /// Why the VM cannot get such a snapshot; nil if it can. The limits keep the replicated configuration small.
-    public func snapshotProblem(description: String?, hasMemory: Bool) -> String? {
+    public func snapshotProblem(description: String?, hasMemory: Bool, displayName: DisplayName? = nil) -> String? {
         if let text = description?.unicodeScalars, text.count > 500 || text.contains(where: { $0.properties.generalCategory == .control }) {
             return "The description of a snapshot must be one line of at most 500 characters."
         }
-        guard description != nil || hasMemory, snapshots?.count ?? 0 >= 64 else { return nil }
-        return "\(name) has 64 snapshots with memory or a description, which is the limit. Delete one first."
+        guard description != nil || hasMemory || displayName != nil, snapshots?.count ?? 0 >= 64 else { return nil }
+        return "\(name) has 64 snapshots with memory, a description or a display name, which is the limit. Delete one first."
     }
 
     /// The saved state and the memory of all snapshots. They can share an extent.

@@ -10,7 +10,14 @@ extension ClusterState {
         let lost = change.lost.filter { alerts.insert($0).inserted }
         protectionAlerts = alerts.isEmpty ? nil : kept + lost
         record(.protectionRestored, .information, of: restored, reason: nil, at: place)
-        record(.protectionLost, .warning, of: lost, reason: change.reason, at: place)
+        guard let labels = change.unreachableVolumes, !lost.isEmpty, hasLevel(Self.safeDefaultsLevel) else {
+            return record(.protectionLost, .warning, of: lost, reason: change.reason, at: place)
+        }
+        let count = runningVMs(on: Set(volumes.filter { labels.contains($0.value) }.keys)).count
+        recordEvent(
+            .volumeUnreachable, .error, with: ["volumes": labels.eventField, "vmCount": count == 0 ? nil : String(count)], at: place)
+        let others = lost.filter { ![.failover, .witness].contains($0.kind) && $0.item.map(labels.contains) != true }
+        record(.protectionLost, .warning, of: others, reason: nil, at: place)
     }
 
     private mutating func record(

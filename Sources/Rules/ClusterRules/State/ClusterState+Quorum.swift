@@ -106,7 +106,12 @@ extension ClusterState {
         guard witness.condition == .present else { throw .witnessNot(.present, is: witness.condition) }
         witness.condition = .lost
         witness.since = place.time
-        recordEvent(.witnessUnreachable, .error, with: witness.witness.eventFields, reason: reason, at: place)
+        // The outage of the storage already has an error event.
+        let affected = Set((protectionAlerts ?? []).filter { $0.kind == .storage }.compactMap(\.node))
+        let isEffect = hasLevel(Self.safeDefaultsLevel) && nodes.values.allSatisfy { $0.presence != .up || affected.contains($0.id) }
+        recordEvent(
+            .witnessUnreachable, isEffect && !affected.isEmpty ? .warning : .error, with: witness.witness.eventFields, reason: reason,
+            at: place)
     }
 
     mutating func witnessReturned(at place: CommandPlace) throws(CommandRejection) {
@@ -155,7 +160,7 @@ extension ClusterState {
         guard disks[disk.id] == nil else { throw .diskKnown(disk.id) }
         if disk.use == .witness, let problem = witnessProblem(of: disk.id) { throw .invalidSetting(problem) }
         disks[disk.id] = disk
-        recordEvent(.diskAdded, with: ["disk": disk.id.rawValue], at: place)
+        recordEvent(.diskAdded, with: ["disk": disk.id.rawValue, "volume": newField(volumes[disk.id])], at: place)
     }
 
     mutating func removeDisk(_ id: DiskID, at place: CommandPlace) throws(CommandRejection) {
@@ -171,8 +176,9 @@ extension ClusterState {
             throw .diskInUse(id, by: "the deleted VM \(deleted.machine.name)")
         }
         dropDeletedMachines { $0.machine.disks.contains(id) }
+        let label = newField(volumes[id])
         disks[id] = nil
-        recordEvent(.diskRemoved, with: ["disk": id.rawValue], at: place)
+        recordEvent(.diskRemoved, with: ["disk": id.rawValue, "volume": label], at: place)
     }
 }
 

@@ -39,6 +39,18 @@ extension ClusterState {
         return contents + Set(leasesOfFreedSpace(on: disk).map(\.node)).sorted().map { .lease(node: name(of: $0)) }
     }
 
+    /// Like ``annotated(_:)``, and adds the allocated and provisioned space. It reads all VMs.
+    public func annotatedWithUsage(_ disk: SharedDiskStatus) -> SharedDiskStatus {
+        var disk = annotated(disk)
+        guard disk.volumeState ?? .unused != .unused else { return disk }
+        let usages = machines.values.map { VMSpaceUsage(name: $0.name, $0.machine.space(on: disk.id)) }.filter { $0.allocatedByteCount > 0 }
+        let allocated = disk.extents.reduce(0) { $0 + $1.extent.byteCount }
+        disk.machines = usages.sorted { $0.name < $1.name }
+        disk.allocatedByteCount = allocated
+        disk.provisionedByteCount = usages.reduce(allocated) { $0 + ($1.provisionedByteCount - $1.allocatedByteCount) }
+        return disk
+    }
+
     /// Adds what only the configuration knows to the status that was read from a disk.
     public func annotated(_ disk: SharedDiskStatus) -> SharedDiskStatus {
         var disk = disk

@@ -21,6 +21,22 @@ public enum VolumeWarning: Hashable, Sendable, CustomStringConvertible {
         return warnings
     }
 
+    /// The label of the volume.
+    public var volume: String {
+        switch self {
+        case .lunGrown(let volume), .lowSpace(let volume), .fewExtents(let volume, _), .lost(let volume, _): volume
+        }
+    }
+
+    /// The effect on the verdict of the protection report; `ok` for a notice.
+    public var severity: ProtectionVerdict {
+        switch self {
+        case .lunGrown: .ok
+        case .lowSpace, .fewExtents: .warning
+        case .lost: .critical
+        }
+    }
+
     /// The condition and its remedy.
     public var description: String {
         switch self {
