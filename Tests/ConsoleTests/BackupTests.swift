@@ -5,11 +5,14 @@ import Foundation
 import Lab
 import LabTesting
 import NodeClient
+import Synchronization
 import Testing
 
 extension ConsoleTests {
     /// Backup plans, repositories and restores.
     @Suite struct BackupTests {
+        /// The tests share a cluster, whose backup key stays saved after the first of them.
+        private static let isKeySaved = Atomic<Bool>(false)
         private let folder = FileManager.default.temporaryDirectory.path + "/apus-console-\(UUID())"
         private var repository: String { folder + "/repository" }
 
@@ -209,7 +212,8 @@ extension ConsoleTests {
             try await browser.see("Store the key outside the cluster", within: .seconds(60))
             let key = try await client.call(Endpoints.backupKey).key
             try await browser.see(key.exposed)
-            #expect(try await client.call(Endpoints.repositories).first?.hasUnsavedKey == true)
+            let isUnsaved: Bool? = Self.isKeySaved.exchange(true, ordering: .relaxed) ? nil : true
+            #expect(try await client.call(Endpoints.repositories).first?.hasUnsavedKey == isUnsaved)
             try await browser.click(.button, "I have saved the key")
             try await browser.see("The key is recorded as saved.")
             #expect(try await client.call(Endpoints.repositories).first?.hasUnsavedKey == nil)
