@@ -18,7 +18,7 @@ Test-Case 'Names keep their spelling, and select only their own object' {
     Assert-Failure invalid '-Name: ' { New-ApusVM a/b }
 
     Assert-Equal (Set-ApusVM win11-pc01 -NewVMName win11-pc01 -PassThru).Name win11-pc01
-    Assert-Equal (Set-ApusVM win11-pc01 -NewVMName 'Office PC' -PassThru).Identifier office-pc
+    Assert-Equal (Set-ApusVM win11-pc01 -NewVMName 'Office PC' -PassThru | ForEach-Object { $_.Name, $_.Identifier }) 'Office PC office-pc'
     Assert-Equal (Set-ApusVM 'office pc' -Notes text -PassThru).Name 'Office PC'
 
     Remove-ApusVM 'db[1]', 'web*' -Force -WarningAction Ignore
