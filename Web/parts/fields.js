@@ -44,8 +44,8 @@ export function QuantityInput({ value, set, unit, attributes }) {
   const formatted = unit === 'GiB' && Number(value) > 0 ? sizeText(Number(value)) : String(value)
   const [typed, setTyped] = useState({ text: formatted, value: Number(value) })
   const convert = (/** @type {string} */ text) => /^(|none)$/i.test(text.trim()) ? '' : String(parseQuantity(text, unit))
-  // The form can round the value, for example to whole bytes per second.
-  const text = Math.abs(typed.value - Number(value)) < 1e-5 ? typed.text : formatted
+  // The form can round the value to whole MiB or to whole bytes per second. That must not replace the text while the user types.
+  const text = Math.abs(typed.value - Number(value)) <= (unit === 'GiB' ? 1 / 2048 : 1e-5) ? typed.text : formatted
   const isInvalid = convert(text) === 'NaN'
   const title = `Enter a number${unit === 'GiB' ? ' of GiB' : ''}, or a value with a unit, such as ${units[unit].example}.`
   useEffect(() => { input.current?.setCustomValidity(isInvalid ? title : '') }, [isInvalid])
