@@ -14,7 +14,7 @@ extension ConsoleTests {
         @Test("each device has its own dialog, and a stale dialog cannot save", .timeLimit(.minutes(8)))
         func devices() async throws {
             let name = VMName(unchecked: "rig")
-            try await story(cleanUp: { try await purge(name, $0) }) { stage, browser in
+            try await story(cleanUp: purging(name)) { stage, browser in
                 let client = try stage.client("n1")
                 _ = try await client.createMachine(
                     CreateMachineRequest(definition: .sample(name, disks: [VMDisk(name: "root", byteCount: 64 << 20, isThin: true)])))
@@ -68,7 +68,7 @@ extension ConsoleTests {
             try Data(repeating: 1, count: 1 << 20).write(to: URL(filePath: iso))
             defer { withExtendedLifetime(folder) {} }
             let name = VMName(unchecked: "win11-pc01")
-            try await story(cleanUp: { try await purge(name, $0) }) { stage, browser in
+            try await story(cleanUp: purging(name)) { stage, browser in
                 let client = try stage.client("n1")
                 var definition = VMDefinition.sample("draft")
                 definition.vnc = true
@@ -116,10 +116,12 @@ extension ConsoleTests {
             try await browser.click(.option, result)
         }
 
-        private func purge(_ name: VMName, _ stage: ConsoleStage) async throws {
-            let client = try stage.client("n1")
-            if try await client.machine(name).state != .stopped { try await stage.stop(name.rawValue) }
-            try await client.call(Endpoints.purgeMachine, name)
+        private func purging(_ name: VMName) -> (ConsoleStage) async throws -> Void {
+            { stage in
+                let client = try stage.client("n1")
+                if try await client.machine(name).state != .stopped { try await stage.stop(name.rawValue) }
+                try await client.call(Endpoints.purgeMachine, name)
+            }
         }
     }
 }
