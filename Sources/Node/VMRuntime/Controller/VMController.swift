@@ -192,9 +192,10 @@ actor VMController: ManagedVM {
     }
 
     /// Follows a rename that the log has applied. It cannot fail, because the node restores a missing state file from the log.
-    func rename(to new: VMName) {
+    func rename(to new: VMName, displayName: DisplayName?) {
         let old = name
         notes.stored.machine.definition.name = new
+        notes.stored.machine.definition.displayName = displayName
         notes.isUnsaved = true
         saveAgain()
         // The file goes first: once the roster frees the name, another VM can write a file of that name.

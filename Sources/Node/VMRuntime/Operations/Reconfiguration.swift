@@ -343,7 +343,7 @@ package enum Reconfiguration {
     }
 
     private static func finishRenaming(_ vm: isolated some VMHandle, to new: VMName) async {
-        vm.rename(to: new)
+        vm.rename(to: new, displayName: await vm.registry.state?.machines[new]?.machine.definition.displayName)
         await vm.renameExtents(of: new)
     }
 

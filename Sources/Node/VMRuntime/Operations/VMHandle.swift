@@ -56,7 +56,7 @@ package protocol VMHandle: Actor, MachinePart {
     /// Reads the ownership record, and fails unless this node is the owner. `isStuck` is for a VM that waits for its disk.
     func ownedRecord(isStuck: Bool) async throws(APIError) -> OwnershipRecord
     /// Changes the name under which this node keeps the VM.
-    func rename(to new: VMName)
+    func rename(to new: VMName, displayName: DisplayName?)
     /// Removes the VM from this node.
     func forget() async throws
 }
