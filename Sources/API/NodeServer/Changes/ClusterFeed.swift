@@ -61,8 +61,8 @@ actor ClusterFeed {
     private func run() async {
         await withDiscardingTaskGroup { group in
             for source in ClusterChanges.Source.allCases { group.addTask { await self.poll(source) } }
-            // The pause combines the replies of one round into one line. The timeout updates the ages.
-            while await pause(for: .milliseconds(50)) {
+            // The interval combines the replies of one round into one line. The timeout updates the ages.
+            for await _ in ticks(every: .milliseconds(50)) {
                 await updates.wait(within: Self.interval) { hasUpdates }
                 hasUpdates = false
                 if !Task.isCancelled { publish() }
@@ -71,7 +71,8 @@ actor ClusterFeed {
     }
 
     private func poll(_ source: ClusterChanges.Source) async {
-        while !Task.isCancelled {
+        let interval = source == .disks ? Self.diskInterval : Self.interval
+        for await _ in ticks(every: interval, startsNow: true) {
             let (start, last) = (ContinuousClock.now, readings.lastEventID)
             readings.begin(source, at: start)
             let result = await Result { [node] () async throws(APIError) in
@@ -88,8 +89,8 @@ actor ClusterFeed {
             // A large cluster on a busy host is polled less often. Waiting for a node costs nothing.
             let elapsed = ContinuousClock.now - start
             let cost = elapsed < Self.peerTimeout ? elapsed : elapsed - Self.peerTimeout
-            let delay = source == .disks ? Self.diskInterval : min(max(Self.interval, cost * 4), SourceReadings.timeout)
-            await pause(about: delay, tolerance: .milliseconds(250))
+            let backoff = min(cost * 4, SourceReadings.timeout) - interval
+            if source != .disks, backoff > .zero { await pause(for: backoff) }
         }
     }
 

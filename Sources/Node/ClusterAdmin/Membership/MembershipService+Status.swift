@@ -74,7 +74,7 @@ extension MembershipService {
     /// What will be full within two months.
     private func capacityNotices() async -> [ProtectionProblem] {
         guard let capacityForecast else { return [] }
-        await capacity.renew(after: .seconds(600)) { [logger] known in
+        await capacity.renew(after: .seconds(30)) { [logger] known in
             do { return try await capacityForecast() } catch {
                 logger.info("cannot forecast the capacity", metadata: ["error": "\(error)"])
                 return known
