@@ -81,13 +81,17 @@ def change_settings(session: Session) -> None:
     session.send("noteEvent", body={"sentence": "A note."})
 
 
-@sends("whatIf", "auditLog", "startOutlook", "hashGuestPassword", "traceFirewall", "changeHostNetwork", slow=True)
+@sends(
+    "whatIf", "auditLog", "searchEvents", "startOutlook", "previewChange", "hashGuestPassword", "traceFirewall", "changeHostNetwork",
+    slow=True)
 def query(session: Session) -> None:
     """These requests use POST, but must change nothing."""
     vm = session.vm(lambda vm: definition_of(vm)["interfaces"])
     packet = {"direction": "in", "ipProtocol": 6, "source": "10.77.0.1", "destination": "10.77.0.2", "port": 22}
     session.send("whatIf", body={"nodes": ["n1"]})
     session.send("auditLog", body={"limit": 5})
+    session.send("searchEvents", body={"limit": 10})
+    session.send("previewChange", definition_of(vm)["name"], body={"definition": definition_of(vm) | {"description": "Preview"}})
     session.send("startOutlook", body=definition_of(vm) | {"tags": None})
     session.send("hashGuestPassword", body={"password": PASSWORD})
     session.send("traceFirewall", name_of(vm), body={"packet": packet})

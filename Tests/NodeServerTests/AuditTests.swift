@@ -16,7 +16,8 @@ struct AuditTests {
     ]
     private static let exemptSuffixes = [
         "/migration-plan", "/migration-plans", "/site-move-plan", "/site-failover/plan", "/what-if", "/backups/impact", "/backups/preview",
-        "/backups/select", "/audit/search", "/uploads/{id}/{from}", "/vm-settings/check", "/vm-settings/password-hash",
+        "/events/search", "/definition/preview", "/backups/select", "/audit/search", "/uploads/{id}/{from}", "/vm-settings/check",
+        "/vm-settings/password-hash",
         "/firewall/trace",
     ]
 

@@ -59,7 +59,7 @@ struct ChannelTests {
                 (RawWebSocket.request(path).replacingOccurrences(of: "version: 13", with: "version: 8"), 426, "version 13"),
                 (RawWebSocket.request(path, "origin: https://elsewhere.example\r\n"), 403, "elsewhere.example"),
                 (RawWebSocket.request(path, "origin: null\r\n"), 403, "does not match the requested host"),
-                (RawWebSocket.request("/v1/machines/Web/serial"), 400, "lowercase"),
+                (RawWebSocket.request("/v1/machines/-web/serial"), 400, "leading hyphen"),
                 (RawWebSocket.request("/v1/machines/web/keyboard"), 404, "does not exist"),
                 (RawWebSocket.request(path).replacingOccurrences(of: "GET", with: "POST"), 405, "Use GET"),
             ]

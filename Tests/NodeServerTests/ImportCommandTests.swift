@@ -22,7 +22,7 @@ struct ImportCommandTests {
             try Data("QFI".utf8).write(to: URL(fileURLWithPath: server.folder + "/web.qcow2"))
             let dry = await CommandRun.apus(["vm", "import", file, "--dry-run", "--bridge", "lan=br7"], socket: server.socketPath)
             #expect(dry.status == 0, "\(dry.errors)")
-            for text in ["name: web-1\n", "memory: 1 GiB\n", "bridge: br7\n", "--image vda=\(server.folder)/web.qcow2"] {
+            for text in ["name: Web_1\n", "memory: 1 GiB\n", "bridge: br7\n", "--image vda=\(server.folder)/web.qcow2"] {
                 #expect(dry.output.contains(text), "\(dry.output)")
             }
             let options = ["--dry-run", "--disk-bus", "SATA", "--adapter-model", "e1000e", "--thin"]

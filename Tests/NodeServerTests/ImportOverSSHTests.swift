@@ -123,7 +123,7 @@ struct ImportOverSSHTests {
             #expect(taken.status == 1 && taken.errors.contains("Choose another name: --name"), "\(taken)")
             let dry = await host.run("--dry-run")
             #expect(
-                dry.status == 0 && dry.output.contains("name: web-1\n") && dry.output.contains("old disk.raw on the source host"), "\(dry)")
+                dry.status == 0 && dry.output.contains("name: Web_1\n") && dry.output.contains("old disk.raw on the source host"), "\(dry)")
             #expect(try host.reads() == 0)
             // What came before the loss is not what lies there: zeros that come now must not leave it standing.
             try host.during("rm HERE/during; tr '\\0' x </dev/zero | head -c 2M; echo Connection reset >&2; exit 255")

@@ -37,7 +37,7 @@ struct RequestTests {
         }
     }
 
-    @Test("HEAD is answered as GET, without a body", arguments: [("/v1/nodes", 200), ("/v1/machines/Web", 400), ("/nothing", 404)])
+    @Test("HEAD is answered as GET, without a body", arguments: [("/v1/nodes", 200), ("/v1/machines/-web", 400), ("/nothing", 404)])
     func head(path: String, status: Int) async throws {
         try await RunningServer.with { server in
             let reply = try await RawHTTP.exchange(server.socketPath, "HEAD \(path) HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n")

@@ -156,7 +156,7 @@ interface ClusterChange {
 
 interface ClusterEvent {
   cause?: string  // Reason for the event, such as an error or the reason that an administrator gave.
-  changes?: SettingChange[]
+  changes?: SettingChange[]  // Settings that have changed, with their old and new values. Secrets are hidden. Absent for none.
   code?: string  // Stable identifier of the message, such as node-fenced. Absent in events from before configuration level 13.
   fields?: Record<string, string>  // Values that the message refers to, such as node, vm and reason.
   id: number  // Sequence number, starting at 1.
@@ -493,12 +493,12 @@ type IPNetwork = string
 
 interface ImageStatus {
   addedAt: string
-  allocatedByteCount?: number
+  allocatedByteCount?: number  // Space that the image occupies on its volume. Absent during a download.
   byteCount: number  // Size of the disk in the image.
-  digest?: string  // SHA-256 of the disk contents, in hexadecimal. Absent while the image is incomplete.
-  displayName?: string
-  isISO?: boolean
-  isSparse?: boolean
+  digest?: string  // SHA-256 of the disk contents, in hexadecimal. For a sparse image from a file that was not raw, it covers only the data and its positions. Absent while the image is incomplete.
+  displayName?: string  // The name as typed, if it differs from the identifier in name.
+  isISO?: boolean  // True for the image of a CD or DVD. Absent for other images, and for those that version 0.5.0 or earlier has added.
+  isSparse?: boolean  // True if only the data of the image is stored. Such an image cannot be in a CD-ROM drive. Otherwise absent.
   name: string
   note?: string  // Progress, while the image is incomplete.
   usedBy: string[]  // VMs that have the image in a CD-ROM drive.
@@ -608,7 +608,7 @@ interface MachineSnapshot {
   changedHardware?: string[]  // Hardware that has changed since the snapshot. If present, a revert restores only the disks.
   description?: string  // The user's description. Absent for none.
   disks?: string[]  // Names of the disks in the snapshot, including disks that were detached later. Absent from older versions.
-  displayName?: string
+  displayName?: string  // The name as typed, if it differs from the identifier in name.
   memoryByteCount?: number  // Size of the stored memory. Absent if the snapshot has only disks.
   name: string
   takenAt: string
@@ -787,7 +787,7 @@ type NodeState = 'up' | 'down' | 'paused' | 'draining' | 'quarantined' | 'evicte
 
 interface NodeStatus {
   address: string
-  ageSeconds?: number
+  ageSeconds?: number  // For how many seconds, at least, the node has not responded. Absent if it responds.
   facts?: NodeFacts  // Absent if the node did not respond.
   isCoordinator: boolean  // Whether the node writes the volume metadata.
   name: string
@@ -845,7 +845,7 @@ interface ProtectionProblem {
   node?: string  // The node that the problem is about.
   remedy: string  // What the administrator can do. Empty if the message of a notice includes it.
   severity: ProtectionVerdict
-  volumes?: string[]  // The affected volumes, for a problem of a Ceph pool or file system.
+  volumes?: string[]  // The labels of the affected volumes, for a problem of a volume, a Ceph pool or a file system.
 }
 
 interface ProtectionReport {
@@ -1007,9 +1007,9 @@ interface SetBackupPlanRequest {
 }
 
 interface SettingChange {
-  new?: string
-  old?: string
-  setting: string
+  new?: string  // The new value, or the added entry. Absent if there is none.
+  old?: string  // The previous value, or the removed entry. Absent if there was none.
+  setting: string  // The setting, such as memory or disk root size.
 }
 
 interface SettingInfo {
@@ -1050,8 +1050,8 @@ interface ShareStatus {
 }
 
 interface SharedDiskStatus {
-  ageSeconds?: number
-  allocatedByteCount?: number
+  ageSeconds?: number  // Age of these values in seconds, if the disk does not respond. Otherwise absent.
+  allocatedByteCount?: number  // Space that VMs, deleted VMs and images occupy. Set only for a volume of the cluster.
   backend?: { kind: 'local' | 'ceph' | 'nfs', location: string, monitors?: string[], node?: string, share?: string, user?: string }  // Absent for a LUN of the SAN.
   blockByteCount: number
   byteCount: number
@@ -1066,11 +1066,11 @@ interface SharedDiskStatus {
   isForeign?: boolean  // True if the volume belongs to another cluster, or was released. Otherwise absent.
   leasedBy?: string[]  // Nodes that still use an image or freed space on the volume. That space is not reused yet.
   lun: number
-  machines?: { allocatedByteCount: number, name: string, provisionedByteCount: number }[]
+  machines?: { allocatedByteCount: number, name: string, provisionedByteCount: number }[]  // Space of each VM on the volume, sorted by name.
   owner?: { id?: string, isReleased?: boolean, name: string }  // The cluster that the volume belongs to. Set only for a volume.
   pendingDiscardByteCount?: number  // Free space that has not been returned to Ceph yet.
   product: string
-  provisionedByteCount?: number
+  provisionedByteCount?: number  // Space that would be allocated if all thin disks were full. The volume is overcommitted if this exceeds byteCount.
   reclaimableByteCount?: number  // Space used by deleted VMs whose retention period has ended. It is freed when it is needed.
   requiresEncryption?: boolean  // True if the volume accepts only encrypted VMs. Otherwise absent.
   reservedByteCount?: number  // Unallocated space that is reserved for the failover of replicas.
@@ -1283,7 +1283,7 @@ interface VMSettingTable {
 }
 
 interface VMStatus {
-  ageSeconds?: number
+  ageSeconds?: number  // For how many seconds, at least, the owner has not responded. Absent unless the state is unknown for that reason.
   backedUpAt?: string  // Point in time of the newest backup that a backup plan created.
   devices?: { address: string, isPresent: boolean, mapping: string }[]  // PCI and USB devices that the running VM holds. Absent for none.
   dynamicMemory?: { assignedMiB: number, balloon: 'untested' | 'working' | 'failed', demandMiB?: number, isPaused: boolean, problem?: string, residentMiB: number }  // Memory of a running VM that has a minimum. Otherwise absent.
@@ -1308,8 +1308,8 @@ interface VMStatus {
   qemu?: { hasSharedMemory: boolean, isOutdated: boolean, version: string }  // The QEMU process of the VM. Absent if the VM has none.
   replication?: { isLate: boolean, isStale?: boolean, role: ReplicationRole, site: string }  // Role in replication. Absent if the VM has no counterpart at another site.
   savedAt?: string  // Time of the saved state that the next start continues from. The state of a saved VM is `stopped`.
-  space?: { allocatedByteCount: number, provisionedByteCount: number }
-  startedAt?: string
+  space?: { allocatedByteCount: number, provisionedByteCount: number }  // Space of the VM on all volumes.
+  startedAt?: string  // When the running VM was started, restarted or reset. A migration does not change it. Absent if unknown.
   startupMemoryMiB?: number  // Smallest memory size with which the next start or failover can run a VM that has a minimum. Otherwise absent.
   state: VMRunState
   uncommittedFailover?: { isRestoring: boolean, point: string }  // Set until the failover to this site is committed.

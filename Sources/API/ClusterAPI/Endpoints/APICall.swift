@@ -28,7 +28,14 @@ public struct APICall<Body: Sendable>: Sendable {
 
     /// Returns a path parameter as the name of a VM, node, user or other object.
     public func name<Name: OperatorName>(_ parameter: String = "name") throws(APIError) -> Name {
-        do { return try Name(text(parameter)) } catch { throw APIError(.invalid, error.description) }
+        let text = text(parameter)
+        let name: Name
+        do { name = try Name(text) } catch { throw APIError(.invalid, error.description) }
+        // The server has replaced each valid name with its identifier, so this text has a bad escape or a forbidden character.
+        guard name.rawValue == text || !(name is any DerivedName) else {
+            throw APIError(.invalid, InvalidName(noun: Name.noun, text: text, rule: DisplayName.rule).description)
+        }
+        return name
     }
 
     /// Returns a path parameter as a UUID.
