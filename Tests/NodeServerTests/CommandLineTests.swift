@@ -49,7 +49,7 @@ struct CommandLineTests {
     @Test(
         "A wrong command line ends with 2 and says how it is right",
         arguments: [
-            ("vm migrate Web --to n2", "lowercase"), ("vm migrate web --to n2 --max-downtime 3", "300ms"),
+            ("vm migrate a/b --to n2", "a slash"), ("vm migrate web --to n2 --max-downtime 3", "300ms"),
             ("vm migrate web --to n2 --quick --post-copy", "--quick"), ("vm migrate web --cancel --to n2", "--cancel"), ("vm", "USAGE"),
             ("vm fly", "no command `apus vm fly`"), ("status", "no command `apus status`"), ("node list --socket /x --node n1", "not both"),
             ("disk init x", "--label"), ("completion tcsh", "tcsh"),
