@@ -116,7 +116,8 @@ struct LogicalUnitTests {
         target.inject(.slow(unit: 1))
         #expect(try await SharedDiskInventory.take(of: target).statuses.map(\.lun) == [2])
         let now = try await SharedDiskInventory.take(of: target, knowing: before)
-        #expect(now.statuses == before.statuses && now.hasSlowDisks && now.problems.count == 1)
+        #expect(now.items.map(\.status) == before.statuses && now.hasSlowDisks && now.problems.count == 1)
+        #expect(now.statuses[0].ageSeconds != nil && now.statuses[1].ageSeconds == nil)
         // The limit counts from the first late answer, not from the last inventory.
         var overdue = now
         #expect(before.items[0].slowSince == nil && now.items[0].slowSince != nil)
@@ -134,7 +135,7 @@ struct LogicalUnitTests {
         target.inject(.slow(unit: 1))
         func readsFirst(wanted: Set<DiskID>) async throws -> Bool {
             let inventory = try await SharedDiskInventory.take(of: target, knowing: before, wanted: wanted)
-            #expect(inventory.statuses == before.statuses)
+            #expect(inventory.items.map(\.status) == before.statuses)
             return inventory.hasSlowDisks
         }
         #expect(try await !readsFirst(wanted: [ids[1]]))
