@@ -57,7 +57,15 @@ struct ThreeNodeTests {
         try await story { stage in
             let hasReturned = Atomic(false)
             @Sendable func change() async throws {
-                repeat { _ = try await stage.changeSecondsUntilStop(at: stage.nodes[0]) } while !hasReturned.load(ordering: .relaxed)
+                let client = try stage.client(of: stage.nodes[0]).waiting(.seconds(30))
+                var seconds = 100
+                repeat {
+                    seconds += 1
+                    _ = try await client.call(Endpoints.setQuorum, body: SetQuorumRequest(secondsUntilStop: seconds))
+                    // The story's writer changes the same setting, so the reply can already show a later value.
+                    let text = "after \(seconds) s"
+                    #expect(try await client.events(after: 0).contains { $0.sentence.contains(text) })
+                } while !hasReturned.load(ordering: .relaxed)
             }
             async let changes: Void = change()
             try stage.signal(stage.nodes[2], SIGKILL, "apusd")
