@@ -100,7 +100,8 @@ struct VMControllerTests {
             #expect(qemu.process.hasEnded)
             #expect(await rig.node.launched.count == 1)
             let inLog = try await rig.inLog
-            #expect(await rig.controller.report(inLog, overlap: nil).order == .stopMachine(machine: Rig.web))
+            let command = await rig.controller.report(inLog, overlap: nil).order
+            #expect(command == .stopMachine(machine: Rig.web, reason: "The guest has shut down."))
         }
     }
 
@@ -127,7 +128,8 @@ struct VMControllerTests {
             let restarted = try await rig.restartService()
             await restarted.reconcile()
             #expect(await rig.node.launched.count == 1)
-            #expect(await restarted.controller.report(try rig.inLog, overlap: nil).order == .stopMachine(machine: Rig.web))
+            let command = await restarted.controller.report(try await rig.inLog, overlap: nil).order
+            #expect(command == .stopMachine(machine: Rig.web, reason: "The VM stopped on n1 before the cluster could record it."))
             await restarted.controller.close()
         }
     }
