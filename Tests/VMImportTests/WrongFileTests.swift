@@ -20,7 +20,7 @@ struct WrongFileTests {
         ("<domain><name>a</name></domain>", "does not specify the memory size"),
         ("<domain><name>a</name><memory unit='cups'>3</memory></domain>", "has an invalid memory size"),
         ("<domain><name>a</name><memory unit='TiB'>99999999999999</memory></domain>", "Use 16 MiB to 4 TiB"),
-        ("<domain><name>机器</name><memory>1048576</memory></domain>", "Specify a name: --name"),
+        ("<domain><name>???</name><memory>1048576</memory></domain>", "Specify a name: --name"),
         ("<domain><memory>1048576</memory><os><type arch='aarch64'/></os></domain>", "Apus supports only x86_64"),
         ("<Envelope/>", "that contains no VM"), ("<Envelope><VirtualSystem/></Envelope>", "does not describe the VM's hardware"),
         ("<Envelope><VirtualSystem id='a'/><VirtualSystem id='b'/></Envelope>", "describes 2 VMs: \"a\", \"b\""),
