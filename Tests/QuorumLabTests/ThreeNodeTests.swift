@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Foundation
 import Lab
+import NodeClient
 import Synchronization
 import Testing
 
